@@ -22,6 +22,9 @@ const char *health_reason(const struct node_status *status, bool is_sealed) {
     if (status->ready) {
         return is_sealed ? "this node is sealed: it has no root key" : NULL;
     }
+    if (status->is_damaged) {
+        return "a table of this node's store is damaged";
+    }
     if (status->is_outdated) {
         return "this node's store is older than what the node has acknowledged, or another process "
                "is using its node id: the node must be rebuilt";
@@ -43,15 +46,40 @@ const char *health_reason(const struct node_status *status, bool is_sealed) {
     if (status->applied < status->commit) {
         return "this node has not yet applied all committed log entries";
     }
-    return "this node has not heard from the leader for too long";
+    return status->reads_hang ? "this node's reads get no answer: it cannot reach the leader, or "
+                                "does not keep up with the log"
+                              : "this node has not heard from the leader for too long";
+}
+
+const char *health_stuck_reason(const struct service *service, const struct node_status *status) {
+    const uint64_t checked_ms = atomic_load(&service->vitals.checked_ms);
+
+    if (status->is_stuck) {
+        return status->is_disk_stuck ? "a write to this node's disk does not finish"
+                                     : "this node's Raft thread is stuck";
+    }
+    return checked_ms != 0 && (atomic_load(&service->vitals.has_stuck_thread) ||
+                               world_mono_ms(service->world) > checked_ms + LIMIT_STUCK_MS)
+               ? "a thread of this node is stuck"
+               : NULL;
 }
 
 const char *health_service_reason(const struct service *service, const struct node_status *status) {
+    const char *reason = health_stuck_reason(service, status);
+
+    if (reason != NULL) {
+        return reason;
+    }
     if (service->trail != NULL && !trail_is_working(service->trail)) {
         return "no sink of the audit trail accepts records";
     }
-    const char *reason = health_reason(status, keyring_is_sealed(service->keyring));
-
+    if (atomic_load(&service->vitals.has_wrong_clock)) {
+        return "this node's clock differs from those of most other nodes by more than 15 minutes";
+    }
+    reason = health_reason(status, keyring_is_sealed(service->keyring));
+    if (reason == NULL && atomic_load(&service->vitals.misses_leader)) {
+        return "this node cannot reach the leader's peer port, so it cannot pass writes on";
+    }
     if (reason != NULL || !atomic_load(&service->awaits_identities)) {
         return reason;
     }
@@ -98,28 +126,27 @@ static void answer_health(struct exchange *exchange, const struct service *servi
 /* Apart, because a status is large and every request of the API passes by. */
 static void answer_probe(struct exchange *exchange, const struct service *service,
                          bool is_detailed) {
+    const bool asks_live = health_path_is(exchange_request(exchange), "/livez");
     struct node_status status;
-    const char *reason;
 
     node_status(service->node, &status);
-    reason = health_service_reason(service, &status);
+    const char *reason =
+        (asks_live ? health_stuck_reason : health_service_reason)(service, &status);
+
     if (health_path_is(exchange_request(exchange), "/health")) {
         answer_health(exchange, service, status.role, reason == NULL);
     } else if (reason == NULL) {
         answer_text(exchange, 200, "ok\n");
     } else {
-        answer_text(exchange, 503, is_detailed ? reason : "not ready\n");
+        answer_text(exchange, 503, is_detailed ? reason : asks_live ? "stuck\n" : "not ready\n");
     }
 }
 
 bool health_handle(struct exchange *exchange, const struct service *service, bool is_detailed) {
     const struct http_request *request = exchange_request(exchange);
 
-    if (health_path_is(request, "/livez")) {
-        answer_text(exchange, 200, "ok\n");
-        return true;
-    }
-    if (!health_path_is(request, "/readyz") && !health_path_is(request, "/health")) {
+    if (!health_path_is(request, "/livez") && !health_path_is(request, "/readyz") &&
+        !health_path_is(request, "/health")) {
         return false;
     }
     answer_probe(exchange, service, is_detailed);

@@ -71,6 +71,15 @@ struct used_keys;
 struct watch_hub;
 struct watched_reads;
 
+/* The findings of api/status/vitals.h. Any thread may read them. */
+struct vitals {
+    _Atomic uint64_t checked_ms; /* monotonic; 0 while no check runs */
+    atomic_bool has_stuck_thread;
+    atomic_bool misses_leader;       /* calls to the leader's peer port fail */
+    atomic_bool has_wrong_clock;     /* most other nodes disagree with this node's clock */
+    _Atomic int64_t clock_offset_ms; /* how far this node's clock is ahead of theirs */
+};
+
 /* The state that all requests of a node share. A reload of the configuration replaces the atomic
  * members, but their former values stay valid until the service ends. */
 struct service {
@@ -87,6 +96,7 @@ struct service {
     struct signing_cache *signing_cache; /* caches signing keys of IAM access keys */
     struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct sign_in_calls *sign_ins;      /* NULL: no provider has the code flow */
+    struct vitals vitals;
     struct peer_client *peers;
     struct shipper *shipper;               /* answers the probes of failover groups */
     struct key_syncer *_Atomic key_syncer; /* NULL until the node serves */

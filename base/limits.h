@@ -406,6 +406,13 @@ enum {
        signatures bear no more either. */
     LIMIT_CLOCK_HOLD_MS = 60 * 60 * 1000,
     LIMIT_CLOCK_APART_MS = 15 * 60 * 1000,
+    LIMIT_CLOCK_OFF_MS = 5 * 60 * 1000, /* `status` warns long before signatures are refused */
+    /* A thread or a sync that makes no progress for this long is stuck. With the second between two
+       probes of an idle disk, the node is not ready within five seconds. */
+    LIMIT_STUCK_MS = 3000,
+    /* A disk is slow if so many syncs in a row have each taken so long. */
+    LIMIT_SLOW_SYNCS = 3,
+    LIMIT_SLOW_SYNC_MS = 1000,
 
     /* Rotations. What a function is called with: an ARN and two ids. Those that wait are read
        together, as many as end within a tenth of a second; a look goes through so many of those

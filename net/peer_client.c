@@ -14,6 +14,7 @@
 #include "net/peer_pools.h"
 #include "net/peer_route.h"
 #include "net/peer_transfer.h"
+#include "net/peer_watch.h"
 #include "net/resolver.h"
 
 #include <poll.h>
@@ -38,6 +39,7 @@ struct peer_client {
     atomic_bool has_cancelled;        /* a call among those that run, or that wait in the box */
     atomic_bool has_names;            /* the resolver has news */
     atomic_uint_fast64_t reloaded_ms; /* 0: never */
+    atomic_uint_fast64_t turn_ms;     /* the latest time for the next turn; 0 before the first */
     _Atomic(struct peer_identity *) fresh; /* owned; of a reload, not taken yet */
     struct routes routes;
     struct peer_regions *regions; /* owned */
@@ -55,6 +57,7 @@ struct peer_client {
     /* The client's thread. */
     CURLM *multi;
     struct peer_pools pools;
+    struct peer_watch watch;
     struct peer_identity *identity; /* owned */
     unsigned identity_number;       /* it changes with it */
     uint64_t tick_due_ms;
@@ -200,6 +203,9 @@ static void transfer_finish(struct peer_client *client, struct transfer *transfe
         transfer->turn.tried++;
         peer_regions_prefer(client->regions, call->region, &transfer->turn);
     }
+    if (code == OK && status != 503) {
+        peer_watch_note_answer(&client->watch, transfer);
+    }
     transfer_give_back(client, transfer);
     call_complete(client, call, code, is_unsent, code == OK ? (int)status : 0, error);
 }
@@ -217,7 +223,8 @@ static void transfer_keep(struct peer_client *client, struct transfer *transfer,
 
 /* The region has another address, and no part of the request can be on the other side. */
 static bool find_next_route(struct peer_client *client, struct transfer *transfer) {
-    return !transfer->is_begun && transfer->call->node == 0 && find_route(client, transfer);
+    return !transfer->is_begun && transfer->call->node == 0 && !transfer->call->is_pinned &&
+           find_route(client, transfer);
 }
 
 /* To its route, or the next one whose name has an address. It may wait for the first name's so
@@ -488,6 +495,12 @@ static void cancel_some(struct peer_client *client) {
     }
 }
 
+/* A request that has not left yet goes to the next node. Any other one may have arrived. */
+static void transfer_give_up(void *arg, struct transfer *transfer) {
+    (void)snprintf(transfer->error, sizeof(transfer->error), "the node has stopped answering");
+    transfer_end(arg, transfer, CURLE_OPERATION_TIMEDOUT);
+}
+
 /* Everything that is admitted ends here; nobody can push any more. */
 static void cancel_all(struct peer_client *client) {
     struct message *message = mailbox_drain(client->box);
@@ -518,10 +531,11 @@ static void run_ticker(struct peer_client *client) {
     }
 }
 
-static int next_wait_ms(const struct peer_client *client) {
-    uint64_t now_ms = world_mono_ms(world_system());
-    uint64_t due_ms = now_ms + WAIT_MAX_MS;
+static int next_wait_ms(struct peer_client *client, uint64_t due_ms) {
+    const uint64_t now_ms = world_mono_ms(world_system());
 
+    due_ms = due_ms < now_ms + WAIT_MAX_MS ? due_ms : now_ms + WAIT_MAX_MS;
+    atomic_store_explicit(&client->turn_ms, due_ms, memory_order_relaxed);
     if (atomic_load(&client->woken)) {
         return 0; /* the eventfd of that wake may be drained already */
     }
@@ -537,9 +551,9 @@ static int next_wait_ms(const struct peer_client *client) {
     return due_ms <= now_ms ? 0 : (int)(due_ms - now_ms);
 }
 
-static void wait_for_events(struct peer_client *client) {
+static void wait_for_events(struct peer_client *client, uint64_t due_ms) {
     struct curl_waitfd box = {.fd = mailbox_fd(client->box), .events = CURL_WAIT_POLLIN};
-    CURLMcode code = curl_multi_poll(client->multi, &box, 1, next_wait_ms(client), NULL);
+    CURLMcode code = curl_multi_poll(client->multi, &box, 1, next_wait_ms(client, due_ms), NULL);
 
     if (code != CURLM_OK) {
         /* Memory is out, most likely. Breathe, so that the loop does not spin. */
@@ -567,7 +581,8 @@ static void *run(void *arg) {
         cancel_some(client);
         meet_faults(client);
         meet_names(client);
-        wait_for_events(client);
+        wait_for_events(client, peer_watch_run(&client->watch, client->active, client->n_active,
+                                               transfer_give_up, client));
     }
     cancel_all(client);
     return NULL;
@@ -587,6 +602,7 @@ static enum errc client_init(struct peer_client *client, const struct peer_clien
                              struct err *err) {
     enum errc code;
 
+    client->watch.client = client;
     client->faults = options->faults;
     client->keyring = options->keyring;
     client->own_node = options->own_node;
@@ -716,6 +732,13 @@ void peer_client_stop(struct peer_client *client) {
 
 bool peer_client_is_overloaded(const struct peer_client *client) {
     return atomic_load(&client->n_calls) >= LIMIT_PEER_CALLS_FORWARDED;
+}
+
+uint64_t peer_client_stalled_ms(const struct peer_client *client) {
+    const uint64_t turn_ms = atomic_load_explicit(&client->turn_ms, memory_order_relaxed);
+    const uint64_t now_ms = world_mono_ms(world_system());
+
+    return turn_ms != 0 && now_ms > turn_ms ? now_ms - turn_ms : 0;
 }
 
 enum errc peer_client_call(struct peer_client *client, struct peer_call *call) {

@@ -23,6 +23,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Every node answers this path at once, with 503 if it is not ready (api/status/vitals.h). */
+#define PEER_VITALS_PATH "/v1/vitals"
+
 struct peer_client;
 struct link_faults;
 
@@ -50,6 +53,7 @@ struct peer_call {
     /* Selects the region's address to try first, counted from 1 and cyclically. With 0, the call
      * begins with the address that answered last. */
     unsigned address;
+    bool is_pinned;   /* only `address` is tried */
     bool is_optional; /* a forward that the client can do without; it never raises a pool's limit */
     bool is_probe;    /* uses connections of its own, so that it never waits behind slow calls */
     void (*done_cb)(struct peer_call *call); /* client's thread; the call is the callee's again */
@@ -95,6 +99,8 @@ void peer_client_stop(struct peer_client *client);
 MUSTCHECK enum errc peer_client_call(struct peer_client *client, struct peer_call *call);
 /* Returns true if a call with `is_forward` would be refused now. */
 bool peer_client_is_overloaded(const struct peer_client *client);
+/* Returns by how much the client's thread is late with its next turn. Any thread. */
+uint64_t peer_client_stalled_ms(const struct peer_client *client);
 /* Ends a call that was taken, soon: ERR_REGION_UNREACHABLE, is_unsent as far as it got, unless its
  * answer is here already. The connection is not used again. Any thread; until the caller has acted
  * on done_cb the call is there. */

@@ -231,6 +231,7 @@ bool transfer_set_route(struct transfer *transfer, const struct resolved *addres
         return false;
     }
     transfer->error[0] = '\0';
+    transfer->routed_ms = now_ms;
     return transfer_set_place(transfer, addresses) && transfer_set_identity(transfer, terms) &&
            curl_easy_setopt(transfer->easy, CURLOPT_URL, url) == CURLE_OK &&
            curl_easy_setopt(transfer->easy, CURLOPT_FRESH_CONNECT, (long)transfer->is_repeated) ==

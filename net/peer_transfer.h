@@ -37,7 +37,8 @@ struct transfer {
     struct curl_slist *addresses;  /* owned, of this attempt; NULL: the route has a number */
     struct peer_turn turn;         /* which of the region's addresses is tried */
     uint64_t deadline_ms;
-    bool is_begun; /* a connection stands: from here on something may have been sent */
+    uint64_t routed_ms; /* the start of this attempt */
+    bool is_begun;      /* a connection stands: from here on something may have been sent */
     uint64_t begun_ms;
     size_t sent;     /* bytes of the body so far */
     size_t head_len; /* bytes of response head so far */

@@ -16,6 +16,9 @@ enum {
     POLL_MS = 100,
     /* After a longer gap between two rounds, this node may have missed responses itself. */
     STALL_MS = 1000,
+    /* A region whose sync takes longer says that it cannot serve. The others believe that only
+     * after HEALTH_UNABLE_MS, so a single slow sync causes no failover. */
+    SYNC_MS = 1500,
     RETRY_MS = 1000,
     PROPOSALS_MAX = 2 * LIMIT_GROUPS,
     PROPOSAL_WAIT_MS = 100,
@@ -248,7 +251,8 @@ static bool can_serve(const struct group_detector *detector) {
     struct node_status status = {0};
 
     node_status(detector->leader, &status);
-    return status.ready && !status.is_disk_full && status.level >= LEVEL_OF_MAJORITIES &&
+    return status.ready && status.stalled_ms < SYNC_MS && !status.is_disk_full &&
+           status.level >= LEVEL_OF_MAJORITIES &&
            region_auditor_is_working(&detector->options->auditor);
 }
 

@@ -15,6 +15,7 @@
 #include "server/readiness.h"
 #include "server/reload.h"
 #include "server/subsystems.h"
+#include "server/watchdog.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -45,6 +46,7 @@ static int wait_for_end(struct parts *parts) {
     CHECK(sigemptyset(&signals) == 0 && sigaddset(&signals, SIGTERM) == 0 &&
           sigaddset(&signals, SIGINT) == 0 && sigaddset(&signals, SIGHUP) == 0 &&
           sigaddset(&signals, SIGUSR2) == 0);
+    (void)keep_members(parts);
     for (;;) {
         number = sigtimedwait(&signals, NULL, &patience);
         if (number < 0) {
@@ -96,7 +98,7 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
         LOG_ERROR("server.start_failed", F_STR("error", err.message));
         subsystems_stop(&parts, n);
         *ret_status = failed_status(parts.is_configured, code);
-        return false;
+        return node_note_failed_start(config, &err);
     }
     live_settings_note(&parts.live, config);
     LOG_INFO("server.started", F_STR("api", config->api_listen),
@@ -105,7 +107,9 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
     if (test == NULL) {
         full_disk_exit_by_restart(); /* a forked node cannot execute itself again */
     }
+    watchdog_watch(&parts.service);
     number = wait_for_end(&parts);
+    watchdog_watch(NULL);
     ticker_join(&readiness.ticker);
     full_disk_exit_with(failed_status(true, ERR_DISK_FULL));
     LOG_INFO("server.stopping", F_I64("signal", number));
@@ -143,11 +147,17 @@ static int run(struct config *config, struct test_node *test) {
         faults = link_faults_new(world_system());
         CHECK(faults != NULL);
     }
+    if (test == NULL) {
+        damage_exit_by_restart();
+        watchdog_start();
+    }
     if (!node_rebuild_is_pending(config) || node_rebuild(config)) {
-        while (run_once(config, faults, test, root_key_cache, &status)) {
+        while (node_rebuild_if_unusable(config) &&
+               run_once(config, faults, test, root_key_cache, &status)) {
             LOG_INFO("server.again");
         }
     }
+    watchdog_stop();
     link_faults_free(faults);
     root_key_cache_free(root_key_cache);
     return status;

@@ -14,6 +14,7 @@
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/status/telemetry.h"
+#include "api/status/vitals.h"
 #include "api/watch_hub.h"
 #include "backup/manager/backup_manager.h"
 #include "base/folder.h"
@@ -46,6 +47,7 @@
 #include "server/web_identities.h"
 #include "storage/checkpoint/checkpoint.h"
 #include "storage/engine/engine.h"
+#include "storage/engine/scrubber.h"
 #include "storage/open.h"
 
 #include <signal.h>
@@ -164,11 +166,14 @@ static enum errc open_store(struct parts *parts, struct err *err) {
     }
     if (code == OK) {
         disk_reserve_start(&parts->disk_reserve);
+        parts->scrubber = scrubber_start(parts->service.engine);
+        code = parts->scrubber != NULL ? OK : err_default(err, ERR_NO_MEMORY);
     }
     return code;
 }
 
 static void close_store(struct parts *parts) {
+    scrubber_stop(parts->scrubber);
     engine_close(parts->service.engine);
     disk_reserve_close(&parts->disk_reserve);
 }
@@ -544,6 +549,7 @@ static void stop_node(struct parts *parts) {
     backlog_free(parts->backlog);
     cloud_regions_join(parts->others.clouds);
     peer_client_close(parts->service.peers);
+    vitals_free(parts->vitals);
     node_stop(parts->service.node);
     installer_free(parts->installer);
     due_work_join(parts->due_work);
@@ -600,6 +606,10 @@ static enum errc serve(struct parts *parts, struct err *err) {
         parts->key_use_recorder = key_use_recorder_start(&parts->service);
         code = made(parts->key_use_recorder, err);
     }
+    if (code == OK) {
+        parts->vitals = vitals_start(&parts->service, parts->http);
+        code = made(parts->vitals, err);
+    }
     if (code == OK && parts->due_work != NULL) {
         due_work_start(parts->due_work,
                        &(struct due_workers){parts->jobs, parts->runner, parts->key_syncer});
@@ -611,6 +621,7 @@ static void drain(struct parts *parts) {
     /* A request can outlast the grace period, and must then not wake a syncer that was freed. */
     parts->service.key_syncer = NULL;
     parts->service.key_copies = NULL;
+    vitals_stop(parts->vitals);
     key_use_recorder_flush(&parts->service);
     http_server_drain(parts->http, SERVER_GRACE_MS);
 }

@@ -38,6 +38,8 @@ struct parts {
     struct key_syncer *key_syncer;
     struct key_use_recorder *key_use_recorder;
     struct key_copy_sender key_copy_sender;
+    struct vitals_checker *vitals;
+    struct scrubber *scrubber;
     struct backlog *backlog;
     struct runner *runner;
     struct world test_world;   /* the service's world in a node of `redoubt dev --test` */

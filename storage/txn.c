@@ -8,6 +8,7 @@
 #include "base/crashpoint.h"
 #include "base/format.h"
 #include "base/limits.h"
+#include "storage/engine/damage.h"
 #include "storage/index.h"
 #include "storage/recent_changes.h"
 #include "storage/txn_inner.h"
@@ -131,6 +132,7 @@ static void txn_write(struct txn *txn) {
     rocksdb_writebatch_clear(txn->batch);
     if (message != NULL) {
         enum errc code = rocks_result(message, "cannot write the state", &err);
+        engine_note_damage(txn->engine, DAMAGE_FATAL, &err);
         storage_die("committing a transaction", code, err.message);
     }
     hot_written(txn->engine->hot);

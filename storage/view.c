@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "storage/changes.h"
+#include "storage/engine/damage.h"
 #include "storage/engine/full_disk.h"
 #include "storage/index_keys.h"
 #include "storage/secret_labelled.h"
@@ -63,11 +64,8 @@ enum errc view_failed(const struct view *view, char *message) {
     struct err err;
     enum errc code = rocks_result(message, "cannot read the state", &err);
 
-    /* A table of the live store does not match its checksum: what else it holds is no better, and a
-     * node that goes on would lead, and be copied. */
-    if (code == ERR_CORRUPT && view->engine->use == ENGINE_LIVE) {
-        storage_die("reading the state; rebuild this node from its peers (redoubt node rebuild)",
-                    code, err.message);
+    if (code != OK) {
+        engine_note_damage(view->engine, view->changes != NULL ? DAMAGE_FATAL : DAMAGE_FOUND, &err);
     }
     if (code != OK && view->changes != NULL) {
         storage_die("reading the state", code, err.message);

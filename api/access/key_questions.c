@@ -1,7 +1,7 @@
 #include "api/access/key_questions.h"
 
 #include "api/access/writer.h"
-#include "state/commands/state.h"
+#include "base/text.h"
 
 #include <string.h>
 

@@ -196,8 +196,8 @@ static void ask_nodes(struct gathering *gathering) {
     for (size_t i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
 
-        /* Without a leader there are no heartbeats, so a running node may not be `is_live`. */
-        if (!member->is_self && (member->is_live || status->leader == 0)) {
+        /* A node whose Raft thread is stuck is not `is_live`, but it can still say why. */
+        if (!member->is_self) {
             ask(gathering, NULL, member->id, &op_admin_read_node_status);
         }
     }

@@ -98,6 +98,8 @@ struct worker {
     struct event mailbox_event;
     struct event sweep_event; /* the end of the turn: deferred freeing */
     struct event grace_event;
+    struct event beat_event;
+    _Atomic uint64_t beat_ms;   /* monotonic; when the loop last ran that timer, or 0 */
     struct acceptor *acceptors; /* owned */
     size_t n_acceptors;
     size_t n_connections[LISTENERS_MAX];

@@ -71,6 +71,8 @@ MUSTCHECK enum errc http_server_start(struct http_server *server, struct err *er
  * connections. The threads stay and run what is posted: between this and http_server_stop the
  * caller ends whatever still posts to workers. Once. */
 void http_server_drain(struct http_server *server, unsigned grace_ms);
+/* Returns for how long the slowest worker has not run its event loop. Any thread. */
+uint64_t http_server_stalled_ms(const struct http_server *server);
 /* Drains, unless that was done; then joins the threads and frees. Nobody may post any more.
  * Timers that are still set run then, early, and must not set others for ever. Exchanges without
  * an answer are freed; their handlers never run again. Takes NULL too. */

@@ -29,6 +29,8 @@ struct worker_timer {
     void *arg;
 };
 
+enum { BEAT_MS = 500 }; /* an idle worker shows this often that its loop still runs */
+
 static struct timeval timeval_of(unsigned ms) {
     return (struct timeval){.tv_sec = ms / 1000, .tv_usec = (suseconds_t)(ms % 1000) * 1000};
 }
@@ -386,10 +388,31 @@ static void gather_more(struct worker *worker) {
     }
 }
 
+static void worker_on_beat(evutil_socket_t fd, short what, void *arg) {
+    struct worker *worker = arg;
+    const struct timeval after = timeval_of(BEAT_MS);
+
+    atomic_store(&worker->beat_ms, world_mono_ms(world_system()));
+    CHECK(evtimer_add(&worker->beat_event, &after) == 0);
+}
+
+uint64_t http_server_stalled_ms(const struct http_server *server) {
+    const uint64_t now_ms = world_mono_ms(world_system());
+    uint64_t oldest_ms = now_ms;
+
+    for (size_t i = 0; i < server->n_workers; i++) {
+        const uint64_t beat_ms = atomic_load(&server->workers[i].beat_ms);
+
+        oldest_ms = beat_ms != 0 && beat_ms + BEAT_MS < oldest_ms ? beat_ms + BEAT_MS : oldest_ms;
+    }
+    return now_ms - oldest_ms;
+}
+
 void *worker_main(void *arg) {
     struct worker *worker = arg;
 
     CHECK(pthread_mutex_lock(&worker->seat) == 0);
+    worker_on_beat(-1, EV_TIMEOUT, worker);
     while (!worker->stopped) {
         worker_turn(worker);
         gather_more(worker);
@@ -431,6 +454,7 @@ enum errc worker_init(struct worker *worker, struct http_server *server, struct 
                        EV_READ | EV_PERSIST, worker_on_mailbox, worker) == 0);
     CHECK(evtimer_assign(&worker->sweep_event, worker->base, worker_on_sweep, worker) == 0);
     CHECK(evtimer_assign(&worker->grace_event, worker->base, worker_on_grace_over, worker) == 0);
+    CHECK(evtimer_assign(&worker->beat_event, worker->base, worker_on_beat, worker) == 0);
     if (event_add(&worker->mailbox_event, NULL) != 0) {
         return err_set(err, ERR_IO, "cannot watch a mailbox: %s", strerrordesc_np(errno));
     }

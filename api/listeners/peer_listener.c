@@ -18,6 +18,7 @@
 #include "api/response.h"
 #include "api/status/link_probes.h"
 #include "api/status/overview_checks.h"
+#include "api/status/vitals.h"
 #include "base/bytes.h"
 #include "crypto/tls/tls.h"
 #include "replication/compare.h"
@@ -101,6 +102,7 @@ const struct peer_path peer_paths[] = {
     {"GET", PEER_REGION_PATH, PEER_REGIONS, .handle = region_handle},
     {"POST", LINK_PROBE_PATH, PEER_REGIONS, .handle = ping_handle},
     {"POST", LINK_RETRY_PATH, PEER_REGIONS, .handle = ping_handle},
+    {"POST", PEER_VITALS_PATH, PEER_REGIONS | PEER_NODES, .handle = vitals_handle},
     {"POST", "/v1/replicate", PEER_REGIONS, .handle = replicate_handle},
     {"POST", "/v1/replicate/for", PEER_NODES, .handle = replicate_for_handle},
     {"POST", COMPARE_PATH, PEER_REGIONS, .handle = compare_handle},

@@ -4,11 +4,11 @@
 #include "api/peer/key_use_endpoint.h"
 #include "base/log.h"
 #include "base/shifted_world.h"
+#include "base/text.h"
 #include "base/ticker.h"
 #include "cluster/raft/decide.h"
 #include "net/peer_calls.h"
 #include "replication/wire.h"
-#include "state/commands/state.h"
 #include "storage/directory.h"
 
 #include <stdlib.h>

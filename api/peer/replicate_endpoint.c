@@ -16,6 +16,7 @@
 
 /* An early page waits this long for the page before it. A longer wait would outlast the repeat. */
 enum { EARLY_PAGE_MS = 100 };
+enum { LEADER_CHECK_MS = 100 };
 
 /* The state of one replication batch, from its arrival to the response. */
 struct delivery {
@@ -30,7 +31,9 @@ struct delivery {
     unsigned prerequisites;
     struct page_position position;
     uint64_t held_until_ms;
+    uint64_t deadline_ms;
     struct peer_call *call;
+    bool has_lost_leader; /* `call` was cancelled, because another node leads */
 };
 
 static void delivery_fini(struct waiter *waiter) {
@@ -182,14 +185,41 @@ static void delivery_propose(struct delivery *delivery) {
     delivery_submit(delivery);
 }
 
-/* Relays the leader's response. A failure is not retried, because the shipper sends the batch
- * again. */
+static void delivery_begin(struct waiter *waiter);
+
+static unsigned delivery_time_left(const struct delivery *delivery) {
+    const uint64_t now_ms = world_mono_ms(delivery->waiter.service->world);
+
+    return now_ms < delivery->deadline_ms ? (unsigned)(delivery->deadline_ms - now_ms) : 0;
+}
+
+/* A leader that is paused would hold the batch until the call's timeout. */
+static void delivery_check_leader(struct waiter *waiter) {
+    struct delivery *delivery = CONTAINER_OF(waiter, struct delivery, waiter);
+    const uint64_t leader = node_leader(waiter->service->node);
+
+    delivery->has_lost_leader = leader != 0 && leader != delivery->call->node;
+    if (delivery->has_lost_leader || delivery_time_left(delivery) == 0) {
+        peer_client_cancel(waiter->service->peers, delivery->call);
+    } else {
+        waiter_timer(waiter, LEADER_CHECK_MS, delivery_check_leader);
+    }
+}
+
+/* Relays the leader's response. A batch may arrive twice, so it can follow a new leader. Any other
+ * failure is left to the sender, who sends the batch again. */
 static void delivery_handed_on(struct delivery *delivery) {
     const struct peer_call *call = delivery->call;
     /* The leader refuses a sealed node with 403. The shipper would read that as "not a peer". */
     const bool is_refused =
         call->status == 403 && keyring_is_sealed(delivery->waiter.service->keyring);
 
+    if (call->code != OK && delivery->has_lost_leader) {
+        delivery->has_lost_leader = false;
+        waiter_timer(&delivery->waiter, delivery_time_left(delivery), NULL);
+        delivery_begin(&delivery->waiter);
+        return;
+    }
     if (call->code == OK && call->status != PEER_MISDIRECTED && !is_refused) {
         response_send_bytes(waiter_end(&delivery->waiter), call->status,
                             call->status == 200 ? "application/octet-stream" : "text/plain",
@@ -205,6 +235,7 @@ static void delivery_hand_on(struct delivery *delivery) {
     const struct buf *body = &exchange_request(delivery->waiter.exchange)->body;
     struct peer_call *call = peer_call_new();
 
+    peer_call_free(delivery->call);
     delivery->call = call;
     if (call != NULL) {
         buf_append(&call->body, body->data, body->len);
@@ -219,6 +250,7 @@ static void delivery_hand_on(struct delivery *delivery) {
     call->content_type = "application/octet-stream";
     call->timeout_ms = LIMIT_REQUEST_MS;
     delivery->then = delivery_handed_on;
+    waiter_timer(&delivery->waiter, LEADER_CHECK_MS, delivery_check_leader);
     waiter_call(&delivery->waiter, call);
 }
 
@@ -264,6 +296,7 @@ static void delivery_start(struct exchange *exchange, const struct service *serv
         (void)snprintf(delivery->path, sizeof(delivery->path), FOR_PATH "%s", region);
         delivery->region = delivery->path + sizeof(FOR_PATH) - 1;
         delivery->is_handed_on = is_handed_on;
+        delivery->deadline_ms = world_mono_ms(service->world) + LIMIT_REQUEST_MS;
         waiter_start(&delivery->waiter, delivery_begin);
     }
 }

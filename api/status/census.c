@@ -24,6 +24,9 @@ enum {
     ROUND_REST = 200,     /* pause for 200 times a scan's duration, to use 0.5% of a core */
     CHEAP_MS = 100,       /* after a scan faster than this, a refresh may start at once */
     REFRESH_REST = 20,    /* after a slower scan, a refresh waits 20 times its duration */
+    /* A tick may take this long, plus a multiple of the last scan, before its results expire. */
+    STALE_MS = 15 * 1000,
+    STALE_SCANS = 10,
     POLL_MS = 5,
     SAMPLE_MS = 10 * 1000,
     SAMPLES = 15 * 60 * 1000 / SAMPLE_MS + 2,
@@ -39,12 +42,14 @@ struct census {
     struct ticker ticker;
     uint64_t round_at_ms; /* monotonic time of the next scan; private to the census thread */
     uint64_t observed_ms; /* monotonic time of the last call of `observe`; also private */
+    uint64_t cost_ms;     /* the duration of the last scan; also private */
     struct history_ring *history;
     struct link_probes *probes;
 
     pthread_mutex_t lock; /* protects the members below */
     struct census_result result;
     uint64_t requested, served; /* the last ticket issued by census_refresh, and the last served */
+    uint64_t expires_ms;        /* monotonic; `result` is not believed after this time */
     uint64_t refresh_from_ms;
     uint64_t poll_from_ms;          /* like refresh_from_ms, for callers that poll */
     struct sample samples[SAMPLES]; /* a ring buffer */
@@ -552,6 +557,7 @@ static uint64_t tick(void *arg) {
 
     observe(census);
     lock(census);
+    census->expires_ms = now_ms(census) + STALE_MS + STALE_SCANS * census->cost_ms;
     ticket = census->requested;
     is_requested = census->served < ticket;
     refresh_from_ms = census->refresh_from_ms;
@@ -561,7 +567,7 @@ static uint64_t tick(void *arg) {
         forget(census);
         census->round_at_ms = refresh_from_ms = poll_from_ms = 0;
     } else if (is_requested || now_ms(census) >= census->round_at_ms) {
-        const uint64_t cost_ms = count_all(census);
+        const uint64_t cost_ms = census->cost_ms = count_all(census);
         const uint64_t rest_ms = cost_ms * ROUND_REST;
         census->round_at_ms = now_ms(census) + (rest_ms > ROUND_MS ? rest_ms : ROUND_MS);
         refresh_from_ms = cost_ms < CHEAP_MS ? 0 : now_ms(census) + cost_ms * REFRESH_REST;
@@ -640,5 +646,6 @@ bool census_is_done(struct census *census, uint64_t ticket) {
 void census_read(struct census *census, struct census_result *ret) {
     lock(census);
     *ret = census->result;
+    ret->counted_ms = now_ms(census) <= census->expires_ms ? ret->counted_ms : 0;
     unlock(census);
 }

@@ -30,6 +30,10 @@ struct overview_node_checks {
     uint64_t emergency_bytes;     /* set aside in case the disk fills (server/disk_reserve.h) */
     uint64_t emergency_target;    /* the intended size of `emergency_bytes` */
     uint64_t store_errors;
+    bool is_stuck, is_damaged, is_disk_slow;
+    bool has_wrong_clock;   /* the node is not ready because of its clock */
+    int64_t clock_ahead_ms; /* one of these two is 0 */
+    int64_t clock_behind_ms;
     char refused_certificates[32]; /* comma-separated names */
     bool is_reload_refused;
     char failing_sinks[32];      /* audit sinks that failed in the last minute, comma-separated */

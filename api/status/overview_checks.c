@@ -37,6 +37,7 @@ void overview_node_checks_read(const struct service *service, const struct node_
                                struct overview_node_checks *ret) {
     struct census *census = census_of(service);
     const char *reason = health_service_reason(service, status);
+    const int64_t offset_ms = atomic_load(&service->vitals.clock_offset_ms);
     struct engine_metrics store;
 
     *ret = (struct overview_node_checks){.is_there = census != NULL};
@@ -49,6 +50,12 @@ void overview_node_checks_read(const struct service *service, const struct node_
     ret->emergency_bytes = (uint64_t)metric_now(METRIC_DISK_HELD, 0);
     ret->emergency_target = (uint64_t)metric_now(METRIC_DISK_HELD_TARGET, 0);
     ret->store_errors = store.errors;
+    ret->is_stuck = health_stuck_reason(service, status) != NULL;
+    ret->is_damaged = status->is_damaged;
+    ret->is_disk_slow = status->is_disk_slow;
+    ret->has_wrong_clock = atomic_load(&service->vitals.has_wrong_clock);
+    ret->clock_ahead_ms = offset_ms >= LIMIT_CLOCK_OFF_MS ? offset_ms : 0;
+    ret->clock_behind_ms = offset_ms <= -LIMIT_CLOCK_OFF_MS ? -offset_ms : 0;
     ret->is_reload_refused = metric_now(METRIC_RELOAD_REFUSED, 0) != 0;
     for (unsigned i = 0; i < TELEMETRY_CERTIFICATES; i++) {
         if (metric_now_at(METRIC_CERTIFICATE_REFUSED, i, 0) != 0) {

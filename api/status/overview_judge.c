@@ -184,7 +184,8 @@ static void judge_audit(struct judge *judge, const struct overview_node *node) {
 
 /* Returns true if the node's failing requests are explained by a problem reported elsewhere. */
 static bool is_failure_explained(const struct judge *judge, const struct overview_node *node) {
-    return node->is_sealed || node->is_outdated || node->has_twin || node->is_disk_full ||
+    return node->checks.is_stuck || node->checks.is_damaged || node->checks.has_wrong_clock ||
+           node->is_sealed || node->is_outdated || node->has_twin || node->is_disk_full ||
            (node->checks.unrecorded > 0 && node->checks.failing_sinks[0] != '\0') ||
            judge->region->leader == 0;
 }
@@ -224,6 +225,40 @@ static void judge_node_checks(struct judge *judge, const struct overview_node *n
     }
 }
 
+static void judge_vitals(struct judge *judge, const struct overview_node *node) {
+    const struct overview_node_checks *checks = &node->checks;
+    const int64_t off_ms = checks->clock_ahead_ms | checks->clock_behind_ms;
+
+    if (checks->is_stuck) {
+        REPORT(judge, PROBLEM_NODE_STUCK, "The node is stuck: %s.", checks->not_ready);
+        judge->draft.is_urgent = node->is_voter && judge->working <= judge->voters / 2;
+        explain_quorum(judge, node);
+        ADVISE(judge, "Check the node's disk. If the disk works, restart the node.");
+    } else if (checks->is_disk_slow) {
+        REPORT(judge, PROBLEM_DISK_SLOW, "The node's disk takes more than a second for each sync.");
+        EXPLAIN(judge, "%s", node->is_leader ? " It is the leader, so all writes are slow." : "");
+        ADVISE(judge, "Find what else uses the disk, or replace the disk.");
+    }
+    if (checks->is_damaged) {
+        REPORT(judge, PROBLEM_STORE_DAMAGED, "A table of the node's store is damaged.");
+        ADVISE(judge,
+               judge->region->n_nodes > 1
+                   ? "Check its disk. The node rebuilds itself as soon as the other voters are "
+                     "a majority. Start or add a node if they are not."
+                   : "Check its disk, and restore the region from a backup or from its "
+                     "failover groups. Undamaged secrets can still be read.");
+    }
+    if (off_ms != 0) {
+        REPORT(judge, PROBLEM_CLOCK_OFF,
+               "The node's clock is %" PRId64 " minutes %s the other nodes.",
+               (off_ms + MINUTE_MS / 2) / MINUTE_MS,
+               checks->clock_ahead_ms != 0 ? "ahead of" : "behind");
+        EXPLAIN(judge, "%s", checks->has_wrong_clock ? " The node is not ready." : "");
+        ADVISE(judge, "Check the time synchronization of the machines. A node refuses signatures "
+                      "that are more than 15 minutes off.");
+    }
+}
+
 static void judge_node(struct judge *judge, const struct overview_node *node) {
     if (!node->answers) {
         if (!node->is_voter || !lacks_quorum(judge)) { /* else judge_leadership reports it */
@@ -239,7 +274,7 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
         REPORT(judge, PROBLEM_NODE_DUPLICATE, "Two processes run with this node's identity.");
         explain_quorum(judge, node);
         ADVISE(judge, "Stop one of the two processes.");
-    } else if (node->is_outdated) {
+    } else if (node->is_outdated && !node->checks.is_damaged) {
         REPORT(judge, PROBLEM_NODE_OUTDATED,
                "The node's disk has lost acknowledged writes, so it neither votes nor serves.");
         explain_quorum(judge, node);
@@ -253,6 +288,7 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
         }
         ADVISE(judge, "Run on that node: redoubt key unseal");
     }
+    judge_vitals(judge, node);
     judge_disk(judge, node);
     judge_audit(judge, node);
     judge_certificate(judge, node);
@@ -268,7 +304,8 @@ static void judge_leadership(struct judge *judge) {
     for (size_t i = 0; i < region->n_nodes; i++) {
         const struct overview_node *node = &region->nodes[i];
         judge->voters += node->is_voter;
-        judge->working += node->is_voter && node->answers && !node->is_outdated && !node->has_twin;
+        judge->working += node->is_voter && node->answers && !node->is_outdated &&
+                          !node->has_twin && !node->checks.is_stuck;
     }
     if (region->leader != 0) {
         return;

@@ -103,6 +103,8 @@ static void collect_node(const struct node_status *status, bool is_sealed) {
     metric_set(METRIC_PROPOSALS_BYTES, (int64_t)status->queued_bytes);
     metric_set(METRIC_DISK_RESERVE, (int64_t)status->disk_reserve);
     metric_set(METRIC_DISK_FULL, status->is_disk_full);
+    metric_set(METRIC_STORE_DAMAGED, status->is_damaged);
+    metric_set(METRIC_STORE_SLOW, status->is_disk_slow);
     collect_members(status);
 }
 
@@ -189,6 +191,8 @@ static void collect(void *arg) {
 
     node_status(telemetry->service->node, &status);
     status.ready = health_service_reason(telemetry->service, &status) == NULL;
+    metric_set(METRIC_NODE_STUCK, health_stuck_reason(telemetry->service, &status) != NULL);
+    metric_set(METRIC_NODE_CLOCK_OFFSET, atomic_load(&telemetry->service->vitals.clock_offset_ms));
     (void)node_id_text(status.id, text);
     metrics_label(METRIC_BY_NODE, 0, text);
     collect_node(&status, keyring_is_sealed(telemetry->service->keyring));

@@ -303,6 +303,30 @@ static bool is_exhausted(const struct installer *installer, struct patience *pat
             now_ms - patience->silent_since_ms >= LIMIT_SNAPSHOT_STALL_MS);
 }
 
+struct verification {
+    struct installer *installer;
+    uint64_t number;
+};
+
+static bool verification_goes_on(void *arg) {
+    const struct verification *verification = arg;
+
+    return pause_job(verification->installer, verification->number, 0);
+}
+
+/* A damaged table has the right digest, so fetching it again would not help. */
+static enum outcome verify(struct installer *installer, uint64_t number, const struct job *job) {
+    struct err err;
+    const enum errc code = incoming_verify(installer->data, job->manifest->id, verification_goes_on,
+                                           &(struct verification){installer, number}, &err);
+
+    if (code == OK) {
+        return FETCHED;
+    }
+    note_error(installer, err.message);
+    return code == ERR_CORRUPT || code == ERR_LEVEL ? GONE : AGAIN;
+}
+
 /* The next piece. Opens what is there of it when *incoming is NULL, and closes it after trouble on
  * this side. */
 static enum outcome step(struct installer *installer, uint64_t number, const struct job *job,
@@ -320,6 +344,7 @@ static enum outcome step(struct installer *installer, uint64_t number, const str
         note_bytes(installer, *incoming);
     }
     outcome = fetch_piece(installer, number, job, *incoming);
+    outcome = outcome == FETCHED ? verify(installer, number, job) : outcome;
     if (outcome == AGAIN) {
         incoming_close(*incoming);
         *incoming = NULL;

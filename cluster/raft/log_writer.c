@@ -1,9 +1,11 @@
 #include "cluster/raft/log_writer.h"
 
 #include "base/crashpoint.h"
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/world.h"
+#include "storage/engine/damage.h"
 #include "storage/engine/full_disk.h"
 
 #include <errno.h>
@@ -14,6 +16,7 @@
 
 struct log_writer {
     struct engine *engine;
+    struct sync_times *times;
     pthread_t thread;
     int fd;
 
@@ -32,20 +35,32 @@ struct log_writer {
     bool stopping;
 };
 
-static void commit_or_die(struct log_batch *batch) {
+static void commit_or_die(struct log_writer *writer, struct log_batch *batch) {
+    struct sync_times *times = writer->times;
+    const uint64_t began_ms = world_mono_ms(world_system());
     struct err err;
 
+    atomic_store(&times->began_ms, began_ms);
     if (log_batch_commit(batch, &err) != OK) {
         LOG_ERROR("log.write_failed", F_STR("error", err.message));
+        engine_note_damage(writer->engine, DAMAGE_FATAL, &err);
         full_disk_give_up(&err);
         abort();
     }
+    const uint64_t ended_ms = world_mono_ms(world_system());
+
+    atomic_store(&times->slow_syncs, ended_ms - began_ms >= LIMIT_SLOW_SYNC_MS
+                                         ? atomic_load(&times->slow_syncs) + 1
+                                         : 0);
+    atomic_store(&times->ended_ms, ended_ms);
+    atomic_store(&times->began_ms, 0);
 }
 
-static void commit_timed(struct log_batch *batch, const struct log_written *holds) {
+static void commit_timed(struct log_writer *writer, struct log_batch *batch,
+                         const struct log_written *holds) {
     const uint64_t began_us = metric_clock_us();
 
-    commit_or_die(batch);
+    commit_or_die(writer, batch);
     metric_observe_us(METRIC_LOG_SYNC_SECONDS, metric_clock_us() - began_us);
     if (holds->snapshot) {
         metric_set(METRIC_SNAPSHOT_TIME, world_wall_ms(world_system()));
@@ -71,7 +86,7 @@ static void *writer_main(void *arg) {
             break; /* stopping, and nothing left to write */
         }
         CHECK(pthread_mutex_unlock(&writer->lock) == 0);
-        commit_timed(writer->in_flight, &writer->holds);
+        commit_timed(writer, writer->in_flight, &writer->holds);
         CHECK(pthread_mutex_lock(&writer->lock) == 0);
         writer->done = true;
         CHECK(pthread_cond_broadcast(&writer->changed) == 0);
@@ -83,13 +98,16 @@ static void *writer_main(void *arg) {
     return NULL;
 }
 
-enum errc log_writer_start(struct engine *engine, struct log_writer **ret, struct err *err) {
+enum errc log_writer_start(struct engine *engine, struct sync_times *times, struct log_writer **ret,
+                           struct err *err) {
     struct log_writer *writer = calloc(1, sizeof(*writer));
 
     if (writer == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
     writer->engine = engine;
+    writer->times = times;
+    atomic_store(&times->ended_ms, world_mono_ms(world_system()));
     writer->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (writer->fd < 0) {
         free(writer);
@@ -145,6 +163,16 @@ static bool hand_over(struct log_writer *writer) {
     return true;
 }
 
+/* The time counts from here, so that a writer's thread that never wakes is noticed too. */
+static bool hand_to_thread(struct log_writer *writer) {
+    const bool is_handed_over = hand_over(writer);
+
+    if (is_handed_over) {
+        atomic_store(&writer->times->began_ms, world_mono_ms(world_system()));
+    }
+    return is_handed_over;
+}
+
 static void wake(struct log_writer *writer, bool is_handed_over) {
     if (is_handed_over) {
         CHECK(pthread_cond_broadcast(&writer->changed) == 0);
@@ -160,7 +188,7 @@ void log_writer_submit(struct log_writer *writer, uint64_t write_id, bool snapsh
     }
     writer->open_holds.snapshot = writer->open_holds.snapshot || snapshot;
     CHECK(pthread_mutex_lock(&writer->lock) == 0);
-    is_handed_over = hand_over(writer);
+    is_handed_over = hand_to_thread(writer);
     CHECK(pthread_mutex_unlock(&writer->lock) == 0);
     wake(writer, is_handed_over);
 }
@@ -172,7 +200,7 @@ void log_writer_commit(struct log_writer *writer, uint64_t write_id) {
     }
     writer->open_is_dirty = true;
     writer->open_holds.write_id = write_id;
-    commit_timed(writer->open, &writer->open_holds);
+    commit_timed(writer, writer->open, &writer->open_holds);
     CHECK(pthread_mutex_lock(&writer->lock) == 0);
     CHECK(hand_over(writer));
     writer->done = true;
@@ -202,7 +230,7 @@ bool log_writer_collect(struct log_writer *writer, struct log_written *ret) {
         writer->in_flight = NULL;
         writer->done = false;
         collected = true;
-        is_handed_over = hand_over(writer);
+        is_handed_over = hand_to_thread(writer);
     }
     CHECK(pthread_mutex_unlock(&writer->lock) == 0);
     wake(writer, is_handed_over);
@@ -223,7 +251,7 @@ void log_writer_vote(struct log_writer *writer, uint64_t term, uint64_t voted_fo
     CHECK(pthread_mutex_unlock(&writer->lock) == 0);
     log_batch_vote(batch, term, voted_for);
     CRASHPOINT(VOTE_BEFORE_WRITE);
-    commit_or_die(batch);
+    commit_or_die(writer, batch);
     CRASHPOINT(VOTE_WRITTEN);
     log_batch_free(batch);
     metric_observe_us(METRIC_LOG_VOTE_SECONDS, metric_clock_us() - began_us);

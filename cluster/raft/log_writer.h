@@ -10,13 +10,22 @@
 #include "base/errc.h"
 #include "storage/engine/log_store.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 struct log_writer;
 
-MUSTCHECK enum errc log_writer_start(struct engine *engine, struct log_writer **ret,
-                                     struct err *err);
+/* The timing of the syncs, which any thread may read. Times are the system's monotonic ones. */
+struct sync_times {
+    atomic_uint_fast64_t began_ms; /* the start of the running sync, or 0 */
+    atomic_uint_fast64_t ended_ms;
+    atomic_uint slow_syncs; /* how many of the latest syncs in a row took LIMIT_SLOW_SYNC_MS */
+};
+
+/* Borrows `engine` and `times`. */
+MUSTCHECK enum errc log_writer_start(struct engine *engine, struct sync_times *times,
+                                     struct log_writer **ret, struct err *err);
 /* Commits what was handed over, joins the thread, frees. What was only opened is dropped. Takes
  * NULL too. */
 void log_writer_stop(struct log_writer *writer);

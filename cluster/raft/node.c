@@ -26,6 +26,7 @@ enum {
     NODE_HEARTBEAT_DIVISOR = 10,
     NODE_GATHER_ELECTIONS = 4, /* timeouts: after a stop of all, for the others to start, too */
     NODE_TICK_MS = 50,
+    NODE_STALL_MS = 2500, /* or two election timeouts, if those are longer */
 };
 
 /* ---- effects ---- */
@@ -85,6 +86,27 @@ static void count_role(struct node *node, const struct core_effect *effect) {
     node->seen_term = effect->term;
 }
 
+static void make_room_for(const struct node *node, uint64_t bytes) {
+    if (node->options.spend_cb != NULL && atomic_load(&node->disk_full)) {
+        node->options.spend_cb(node->options.spare_arg, bytes);
+    }
+}
+
+/* The sync of a vote blocks this thread, perhaps for ever. Other threads and waiting clients must
+ * learn before it that this node no longer leads. */
+static void effect_vote(struct node *node, const struct core_effect *effect) {
+    if (node->role == CORE_LEADER && core_role(node->core) != CORE_LEADER) {
+        node->role = core_role(node->core);
+        atomic_store(&node->leader, false);
+        atomic_store(&node->current_leader, false);
+        atomic_store(&node->leader_id, core_leader_id(node->core));
+        node_proposals_lost(node);
+        node_status_publish(node, false);
+    }
+    make_room_for(node, 0);
+    log_writer_vote(node->writer, effect->term, effect->voted_for);
+}
+
 static void effect_role(struct node *node, const struct core_effect *effect) {
     bool was_leader = node->role == CORE_LEADER;
 
@@ -100,12 +122,6 @@ static void effect_role(struct node *node, const struct core_effect *effect) {
     }
     LOG_INFO("raft.role", F_U64("term", effect->term), F_STR("role", node_role_name(effect->role)),
              F_NODE("leader", effect->leader_id));
-}
-
-static void make_room_for(const struct node *node, uint64_t bytes) {
-    if (node->options.spend_cb != NULL && atomic_load(&node->disk_full)) {
-        node->options.spend_cb(node->options.spare_arg, bytes);
-    }
 }
 
 static void effect_write(struct node *node, const struct core_effect *effect) {
@@ -164,8 +180,7 @@ static void execute_effect(struct node *node, const struct core_effect *effect) 
 
     switch (effect->kind) {
     case CORE_EFFECT_VOTE:
-        make_room_for(node, 0);
-        log_writer_vote(node->writer, effect->term, effect->voted_for);
+        effect_vote(node, effect);
         break;
     case CORE_EFFECT_ROLE:
         effect_role(node, effect);
@@ -184,6 +199,7 @@ static void execute_effect(struct node *node, const struct core_effect *effect) 
         break; /* the core knows; a snapshot asks it */
     case CORE_EFFECT_READ:
         node_tickets_read(node, effect->read_id);
+        node_health_answered(node, effect->read_id);
         break;
     case CORE_EFFECT_SNAPSHOT:
         node_checkpoint_want(node);
@@ -229,6 +245,7 @@ void node_turn(struct node *node, const char *event, enum errc code) {
     node_members_check(node);
     node_snapshot_check(node);
     node_propose_region(node);
+    node_health_note_handover(node);
     node_status_publish(node, false);
     node->in_turn = false;
 }
@@ -361,6 +378,7 @@ static void on_tick(uv_timer_t *timer) {
     struct node *node = timer->data;
 
     node_disk_check(node);
+    node_health_tick(node);
     node_tickets_expire(node, false);
     node_changes_check(node);
     node_members_tick(node);
@@ -592,6 +610,7 @@ static enum errc make_core(struct node *node) {
         .heartbeat_ms = node->election_ms / NODE_HEARTBEAT_DIVISOR,
         .max_inflight_entries = NODE_INFLIGHT_ENTRIES,
         .gather_ms = NODE_GATHER_ELECTIONS * node->election_ms,
+        .stall_ms = 2 * node->election_ms > NODE_STALL_MS ? 2 * node->election_ms : NODE_STALL_MS,
         .wall_ms = world_real_ms(node->options.world), /* the core would miss a later shift */
     };
 
@@ -640,7 +659,7 @@ enum errc node_start(const struct node_options *options, struct node **ret, stru
         code = open_transport(node, err);
     }
     if (code == OK) {
-        code = log_writer_start(options->engine, &node->writer, err);
+        code = log_writer_start(options->engine, &node->health.disk, &node->writer, err);
     }
     if (code != OK) {
         goto fail;
@@ -691,15 +710,15 @@ bool node_lacks_room(const struct node *node) {
 }
 
 bool node_is_leader(const struct node *node) {
-    return atomic_load(&node->leader);
+    return atomic_load(&node->leader) && !node_role_is_stale(node);
 }
 
 bool node_is_current_leader(const struct node *node) {
-    return atomic_load(&node->current_leader);
+    return atomic_load(&node->current_leader) && !node_role_is_stale(node);
 }
 
 uint64_t node_leader(const struct node *node) {
-    return atomic_load(&node->leader_id);
+    return node_role_is_stale(node) ? 0 : atomic_load(&node->leader_id);
 }
 
 void node_campaign(struct node *node) {

@@ -188,7 +188,13 @@ struct node_status {
     uint64_t age_ms; /* since this node last knew its state to be current (leader: confirmed by a
                         majority; follower: heard of the leader); UINT64_MAX: never */
     uint16_t level;  /* of commands that may be proposed */
-    bool ready;      /* serves linearizable reads: a leader is known and was heard of */
+    bool ready;      /* recent evidence shows that it serves linearizable reads */
+    uint64_t stalled_ms; /* the age of the running sync, or of the Raft thread's last tick */
+    bool is_stuck;       /* `stalled_ms` is beyond its limit */
+    bool is_disk_stuck;  /* the cause is a sync */
+    bool is_disk_slow;   /* see LIMIT_SLOW_SYNCS */
+    bool is_damaged;     /* see storage/engine/damage.h */
+    bool reads_hang;     /* a read of its own has waited for too long */
     bool is_voter;
     bool is_disk_full; /* takes no writes */
     bool is_installing;
@@ -201,7 +207,8 @@ struct node_status {
     size_t n_members;
     struct node_member members[LIMIT_PEERS];
 };
-/* A recent picture. Any thread. */
+/* Returns the picture of the Raft thread's last turn. If that is too old, the node is not ready.
+ * Any thread. */
 void node_status(const struct node *node, struct node_status *ret);
 /* Returns the member with this id, borrowed from `status`, or NULL if there is none. */
 static inline const struct node_member *node_status_member(const struct node_status *status,
@@ -239,6 +246,9 @@ uint64_t node_age_ms(const struct node *node);
  * LIMIT_LOG_HELD_BYTES and as long as the disk has room, and costs no memory. UINT64_MAX: they need
  * none. Any thread, cheap. */
 void node_hold_log(struct node *node, uint64_t from);
+/* An unfit node is not ready. It hands over any leadership at once, if another voter is fit. Any
+ * thread. */
+void node_set_unfit(struct node *node, bool is_unfit);
 /* Stands for election without waiting for a timeout, unless a leader is known. Any thread. */
 void node_campaign(struct node *node);
 /* Read certificates again (SIGHUP). Borrows `files` until the node is stopped. Any thread; told in

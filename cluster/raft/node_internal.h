@@ -79,6 +79,20 @@ struct node_standing {
                                 node has heard of an entry that it lacks */
 };
 
+/* The evidence that this node can serve: node_health.c. */
+struct node_health {
+    /* Other threads use these three members. */
+    struct sync_times disk;
+    atomic_uint_fast64_t ticked_ms; /* by the system's monotonic clock; 0 before the first tick */
+    atomic_bool is_unfit;           /* node_set_unfit */
+    uint64_t probed_ms;
+    bool is_sampling;   /* a command for core_needs_sample is on its way */
+    uint64_t handovers; /* the value of core_disk_handovers that has been logged */
+    uint64_t read_id;   /* the node's own read that waits, or 0 */
+    uint64_t read_ms;   /* when that read or the last one began */
+    uint64_t damaged_ms;
+};
+
 /* Group commit. Clients whose writes were just answered tend to write again at once, and an entry
  * costs much the same with one command as with fifty: so the next one waits a little for as many as
  * took part in the last, or waited when it was done. */
@@ -183,6 +197,7 @@ struct node {
     struct node_change_state change;
     struct node_checkpoint checkpoint;
     struct node_standing standing;
+    struct node_health health;
     struct node_peer peers[2 * LIMIT_PEERS];
     size_t n_peers;
     uint64_t peers_looked_ms;
@@ -255,6 +270,22 @@ void node_standing_report(struct node *node, uint64_t from, const struct frame_r
 void node_standing_tick(struct node *node);
 /* The group has a leader, and no twin is around. */
 bool node_standing_may_rebuild(const struct node *node);
+/* Takes no part in Raft until the server has rebuilt or restarted the node. */
+void node_standing_leave(struct node *node);
+
+/* node_health.c */
+void node_health_tick(struct node *node);
+void node_health_note_handover(struct node *node);
+void node_health_answered(struct node *node, uint64_t read_id);
+bool node_reads_hang(const struct node *node);
+bool node_is_unfit(const struct node *node);
+/* Returns this node's frame_flags about its health. */
+uint8_t node_health_flags(const struct node *node);
+/* Corrects a published status by the present time. Any thread. */
+void node_health_read(const struct node *node, struct node_status *status);
+/* Returns true if the Raft thread has been silent for so long that the other voters have chosen
+ * another leader, if they needed one. Any thread. */
+bool node_role_is_stale(const struct node *node);
 
 /* node_proposals.c */
 void node_proposals_open(struct node *node);

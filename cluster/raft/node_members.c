@@ -397,9 +397,10 @@ static bool may_lead(const struct node *node) {
  * not know whether the others have it too, and tries rarely. */
 static void lead_elsewhere(struct node *node) {
     bool is_full = atomic_load(&node->disk_full) && !core_majority_lacks_room(node->core);
-    uint64_t pause_ms = is_full ? 2 * (uint64_t)node->election_ms : LIMIT_LEAD_ELSEWHERE_MS;
+    bool must_go = is_full || node_is_unfit(node);
+    uint64_t pause_ms = must_go ? 2 * (uint64_t)node->election_ms : LIMIT_LEAD_ELSEWHERE_MS;
 
-    if (core_is_transferring(node->core) || (!is_full && may_lead(node)) ||
+    if (core_is_transferring(node->core) || (!must_go && may_lead(node)) ||
         node_now(node) - node->transfer_tried_ms < pause_ms) {
         return;
     }

@@ -37,12 +37,16 @@ bool node_is_outdated(const struct node *node) {
     return atomic_load(&node->standing.is_outdated);
 }
 
+void node_standing_leave(struct node *node) {
+    atomic_store(&node->standing.is_outdated, true);
+    node->standing.doubted_ms = node_now(node);
+}
+
 /* Marks this node as outdated. The flag is written to disk, so that it survives a restart. */
 static void stand_aside(struct node *node) {
     log_batch_origin(log_writer_open(node->writer), LOG_ORIGIN_OUTDATED);
     log_writer_submit(node->writer, 0, false);
-    atomic_store(&node->standing.is_outdated, true);
-    node->standing.doubted_ms = node_now(node);
+    node_standing_leave(node);
 }
 
 static void look_at_promises(struct node *node, const struct transport_hello *hello) {
@@ -203,6 +207,7 @@ void node_standing_report(struct node *node, uint64_t from, const struct frame_r
     }
     peer->flags = report->flags;
     peer->reported_ms = node_now(node);
+    core_set_unfit(node->core, from, (report->flags & FRAME_IS_UNFIT) != 0);
     if ((report->flags & FRAME_IS_NEW) != 0) {
         forget_former_runs(peer);
     }
@@ -257,6 +262,7 @@ void node_standing_tick(struct node *node) {
     } else if (core_role(node->core) == CORE_LEADER) {
         write_promises(node, &report);
     }
+    report.flags |= node_health_flags(node);
     report.flags |= standing->is_new ? FRAME_IS_NEW : 0;
     if (node->options.keyring != NULL && keyring_is_sealed(node->options.keyring)) {
         report.flags |= FRAME_IS_SEALED;

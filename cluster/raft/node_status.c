@@ -248,7 +248,8 @@ void node_status_publish(struct node *node, bool with_members) {
     status->log_bytes = core_log_bytes(node->core);
     status->snapshot = node->snapshot_index;
     status->level = (uint16_t)fsm_level(node->fsm);
-    status->ready = node_is_current(node);
+    status->reads_hang = node_reads_hang(node);
+    status->ready = node_is_current(node) && !status->reads_hang;
     status->is_voter = core_is_voter(node->core);
     status->is_sealed = is_sealed(node);
     status->is_outdated = node_is_outdated(node);
@@ -271,6 +272,7 @@ void node_status(const struct node *node, struct node_status *ret) {
     CHECK(pthread_mutex_lock(&mutable_node->status_lock) == 0);
     memcpy(ret, &node->status, head + node->status.n_members * sizeof(node->status.members[0]));
     CHECK(pthread_mutex_unlock(&mutable_node->status_lock) == 0);
+    node_health_read(node, ret);
     ret->age_ms = node_age_ms(node);
     ret->queued_bytes = atomic_load(&node->queued_bytes);
 }

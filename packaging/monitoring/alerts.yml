@@ -41,7 +41,7 @@ groups:
       - alert: RedoubtNodeNotReady
         expr: |
           redoubt:node and on (job, instance) redoubt_node_ready == 0
-          unless on (job, instance) (redoubt_node_sealed == 1 or redoubt_node_outdated == 1)
+          unless on (job, instance) (redoubt_node_sealed == 1 or redoubt_node_outdated == 1 or redoubt_node_stuck == 1 or redoubt_store_damaged == 1)
         for: 5m
         labels:
           severity: warning
@@ -49,6 +49,26 @@ groups:
           problems: node_not_ready
           summary: Node {{ $labels.instance }} of {{ $labels.region }} runs but is not ready.
           description: GET /readyz on its metrics listener gives the reason.
+
+      - alert: RedoubtNodeStuck
+        expr: redoubt:node and on (job, instance) redoubt_node_stuck == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          problems: node_stuck
+          summary: A thread or the disk of node {{ $labels.instance }} of {{ $labels.region }} is stuck.
+          description: Check the disk. If the disk works, restart the node.
+
+      - alert: RedoubtClockOff
+        expr: redoubt:node and on (job, instance) abs(redoubt_node_clock_offset_seconds) >= 300
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          problems: clock_off
+          summary: The clock of node {{ $labels.instance }} of {{ $labels.region }} differs from those of the other nodes.
+          description: Check the time synchronization. At 15 minutes the node refuses signatures, and is not ready.
 
       - alert: RedoubtNodeSealed
         expr: redoubt:node and on (job, instance) redoubt_node_sealed == 1
@@ -160,6 +180,25 @@ groups:
           problems: disk_full
           summary: Node {{ $labels.instance }} of {{ $labels.region }} takes no writes because its disk is full.
           description: Make room or enlarge the disk. The node resumes by itself at a quarter more than [node] disk_reserve_mib.
+
+      - alert: RedoubtDiskSlow
+        expr: redoubt:node and on (job, instance) redoubt_store_slow == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: disk_slow
+          summary: The disk of node {{ $labels.instance }} of {{ $labels.region }} takes more than a second for each sync.
+          description: Find what else uses the disk, or replace the disk.
+
+      - alert: RedoubtStoreDamaged
+        expr: redoubt:node and on (job, instance) redoubt_store_damaged == 1
+        labels:
+          severity: critical
+        annotations:
+          problems: store_damaged
+          summary: A table of the store of node {{ $labels.instance }} of {{ $labels.region }} is damaged.
+          description: Check the disk. The node rebuilds itself if the other voters are a majority. A region of one node needs a restore.
 
       - alert: RedoubtStoreErrors
         expr: redoubt:node and on (job, instance) redoubt_store_background_errors > 0

@@ -72,6 +72,10 @@ static void notify(const char *text, int fd) {
     (void)send_datagram(getenv("NOTIFY_SOCKET"), text, strlen(text), fd);
 }
 
+void systemd_notify_alive(void) {
+    notify("WATCHDOG=1", -1);
+}
+
 void systemd_notify_ready(void) {
     notify("READY=1", -1);
 }

@@ -13,8 +13,9 @@ enum { SYSTEMD_FIRST_FD = 3, INVOCATION_TEXT = 33 };
 
 /* Returns how many descriptors systemd has passed, starting at SYSTEMD_FIRST_FD. */
 int systemd_count_passed(void);
-/* These two functions do nothing unless systemd has started this process. */
+/* These three functions do nothing unless systemd has started this process. */
 void systemd_notify_ready(void);
+void systemd_notify_alive(void);
 /* Makes systemd hold a copy of a connection until either end shuts it down. If this process dies,
  * its successor receives the copy. */
 void systemd_store_connection(int fd);

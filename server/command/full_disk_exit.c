@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/self.h"
 #include "base/world.h"
+#include "storage/engine/damage.h"
 #include "storage/engine/full_disk.h"
 
 #include <stdatomic.h>
@@ -35,11 +36,11 @@ static void end_server(const struct err *err) {
     _exit(atomic_load(&exit_status));
 }
 
-static void restart_server(const struct err *err) {
+/* Returns only if the program cannot be executed. */
+static void execute_again(void) {
     const char *program = self_started_program();
     const uint64_t ran_ms = world_mono_ms(world_system()) - started_ms;
 
-    LOG_ERROR("server.disk_full", F_STR("error", err->message), F_STR("action", "restart"));
     if (ran_ms < RESTART_PAUSE_MS) {
         (void)usleep((useconds_t)(RESTART_PAUSE_MS - ran_ms) * 1000);
     }
@@ -51,7 +52,17 @@ static void restart_server(const struct err *err) {
     if (program != NULL) {
         (void)execv(program, arguments);
     }
+}
+
+static void restart_server(const struct err *err) {
+    LOG_ERROR("server.disk_full", F_STR("error", err->message), F_STR("action", "restart"));
+    execute_again();
     end_server(err);
+}
+
+static void restart_damaged_server(const struct err *err) {
+    execute_again();
+    abort();
 }
 
 void full_disk_exit_init(char **argv) {
@@ -72,4 +83,8 @@ void full_disk_exit_with(int status) {
 
 void full_disk_exit_by_restart(void) {
     full_disk_set_handler(restart_server);
+}
+
+void damage_exit_by_restart(void) {
+    damage_set_handler(restart_damaged_server);
 }

@@ -16,5 +16,8 @@ void full_disk_exit_with(int status);
 /* For a running server: the process logs the reason and executes itself again. The new process
  * frees the node's emergency space and recovers the store as after a crash. */
 void full_disk_exit_by_restart(void);
+/* Makes a server execute itself again after fatal damage to its store (storage/engine/damage.h).
+ * The new process finds the record of the damage, and rebuilds the node. */
+void damage_exit_by_restart(void);
 
 #endif

@@ -453,3 +453,11 @@ enum errc join_again(const struct local_node *node, const char *address,
     engine_close(engine);
     return code;
 }
+
+enum errc join_as_learner(const struct local_node *node, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    struct contacts contacts = {.n = 0};
+    const enum errc code = find_contacts(node, NULL, &contacts, err);
+
+    return code == OK ? rejoin(node, &contacts, &response, err) : code;
+}

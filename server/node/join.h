@@ -36,5 +36,8 @@ MUSTCHECK enum errc join_region(const struct local_node *node, const struct join
  * known members are tried. `moved_cb` receives the new path of the old store. */
 MUSTCHECK enum errc join_again(const struct local_node *node, const char *address,
                                void (*moved_cb)(const char *path), struct err *err);
+/* Asks the region to take this member back as a learner, and leaves the store alone. That succeeds
+ * only if the other nodes have a leader. The store must never be used again afterwards. */
+MUSTCHECK enum errc join_as_learner(const struct local_node *node, struct err *err);
 
 #endif

@@ -3,14 +3,17 @@
 #include "base/crashpoint.h"
 #include "base/folder.h"
 #include "base/log.h"
+#include "server/config/members_file.h"
 #include "server/config/node_identity.h"
 #include "server/node/join.h"
 #include "storage/checkpoint/checkpoint.h"
+#include "storage/engine/damage.h"
 #include "storage/engine/engine.h"
 #include "storage/engine/log_store.h"
 #include "storage/open.h"
 
 #include <signal.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -67,6 +70,47 @@ bool node_rebuild(const struct config *config) {
             return false;
         }
     }
+}
+
+/* Returns true if the store cannot be used, and the region has other nodes. */
+static bool needs_other_store(const struct config *config, const char *store) {
+    struct members_file known;
+    struct err ignored;
+
+    return damage_read(store) == DAMAGE_FATAL &&
+           members_file_read(config->data, &known, &ignored) == OK && known.n > 1;
+}
+
+bool node_note_failed_start(const struct config *config, const struct err *cause) {
+    char store[PATH_MAX];
+
+    (void)snprintf(store, sizeof(store), "%s/store", config->data);
+    return cause->code == ERR_CORRUPT && strstr(cause->message, ".sst") != NULL &&
+           damage_record(store, DAMAGE_FATAL, cause) && needs_other_store(config, store);
+}
+
+bool node_rebuild_if_unusable(const struct config *config) {
+    struct local_node node = {.config = config};
+    char store[PATH_MAX];
+    struct err err;
+
+    (void)snprintf(store, sizeof(store), "%s/store", config->data);
+    while (needs_other_store(config, store)) {
+        enum errc code = node_identity_load(config->data, &node.id, &err);
+
+        code = code == OK ? join_as_learner(&node, &err) : code;
+        if (code != OK) {
+            LOG_ERROR("server.rebuild_failed", F_STR("error", err.message),
+                      F_STR("detail", "the store is damaged, and stays in place until the other "
+                                      "nodes have a leader"));
+        } else if (!node_rebuild(config)) {
+            return false;
+        }
+        if (needs_other_store(config, store) && !pause_a_while()) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void node_install(const struct config *config, const struct installer *installer) {

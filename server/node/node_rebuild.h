@@ -15,6 +15,12 @@
  * also true after a failure that left the old store in place. After a failure that left no store,
  * the function keeps retrying, and returns false if SIGTERM or SIGINT arrives. */
 bool node_rebuild(const struct config *config);
+/* Rebuilds the node if its store has fatal damage and the region has other nodes. It waits until
+ * those have a leader. Returns false if SIGTERM or SIGINT arrives. */
+bool node_rebuild_if_unusable(const struct config *config);
+/* Records fatal damage if a start has failed because of a damaged table. Returns true if the next
+ * start would rebuild the node. */
+bool node_note_failed_start(const struct config *config, const struct err *cause);
 /* Returns true if an interrupted rebuild has left the node without a store. */
 bool node_rebuild_is_pending(const struct config *config);
 /* Replaces the node's store with the downloaded snapshot, and copies the Raft term and vote from

@@ -219,10 +219,6 @@ void texts_free(char ***texts, size_t *n) {
     *n = 0;
 }
 
-bool texts_are_equal(const char *a, const char *b) {
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 bool bytes_are_equal(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b) {
     return a->len == b->len && (a->len == 0 || memcmp(a->data, b->data, a->len) == 0);
 }

@@ -6,6 +6,7 @@
 #ifndef STATE_COMMANDS_STATE_H
 #define STATE_COMMANDS_STATE_H
 
+#include "base/text.h"
 #include "storage/directory.pb-c.h"
 #include "storage/txn.h"
 
@@ -84,7 +85,6 @@ void text_set(char **field, const char *text);
 /* Frees a repeated string field and leaves it empty. */
 void texts_free(char ***texts, size_t *n);
 /* Two that are absent are equal. Pure. */
-bool texts_are_equal(const char *a, const char *b);
 bool bytes_are_equal(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b);
 /* Replace an owned bytes field by a copy. */
 void bytes_set(ProtobufCBinaryData *field, const ProtobufCBinaryData *bytes);

@@ -16,7 +16,9 @@
 #include "base/bytes.h"
 #include "base/crashpoint.h"
 #include "storage/checkpoint/checkpoint_folder.h"
+#include "storage/engine/damage.h"
 #include "storage/engine/engine_inner.h"
+#include "storage/engine/scrubber.h"
 #include "storage/view.h"
 
 /* ---- Digests of tables, which never change: those of the last checkpoint are remembered ---- */
@@ -194,6 +196,9 @@ static enum errc strip(const char *folder, uint64_t *ret_applied, struct err *er
     if (code == OK) {
         code = engine_empty_family(engine, FAMILY_LOG, err);
     }
+    if (code == OK) { /* the digests in the manifest would vouch for a damaged table too */
+        code = engine_verify(engine, NULL, NULL, err);
+    }
     engine_close(engine);
     return code;
 }
@@ -205,6 +210,9 @@ static enum errc make(struct engine *engine, const char *folder,
     if (code == OK) {
         CRASHPOINT(CHECKPOINT_COPIED);
         code = strip(folder, &manifest->applied, err);
+    }
+    if (code != OK) { /* the tables are hard links, so any damage is the store's own */
+        engine_note_damage(engine, DAMAGE_FOUND, err);
     }
     if (code == OK) {
         CRASHPOINT(CHECKPOINT_STRIPPED);

@@ -49,6 +49,7 @@ struct checkpoint_manifest {
 
 /* Makes checkpoints/ID with all that `engine` holds now but the entries of the log, reads its
  * applied index and every file's digest (of tables that the last checkpoint had too: remembers it).
+ * It verifies every table, and reports damage with engine_note_damage.
  * Writing goes on meanwhile. Older checkpoints stay; nothing is left of one that failed. An engine
  * in memory has none. Returns owned (checkpoint_manifest_free). */
 MUSTCHECK enum errc checkpoint_make(struct engine *engine, const char *data,
@@ -106,6 +107,10 @@ MUSTCHECK enum errc incoming_write(struct incoming *incoming, const uint8_t *dat
 uint64_t incoming_bytes(const struct incoming *incoming);
 uint64_t incoming_bytes_total(const struct incoming *incoming);
 void incoming_close(struct incoming *incoming);
+/* Checks the complete files of incoming/ID with RocksDB's checksums, because a former release sends
+ * its tables unchecked. `goes_on` is that of engine_verify. Damaged files are removed. */
+MUSTCHECK enum errc incoming_verify(const char *data, const char *id, bool (*goes_on)(void *arg),
+                                    void *arg, struct err *err);
 
 /* All files are there: make it this node's store and leave it as incoming/ready. Empties the log,
  * writes term and vote and the snapshot's metadata, checks that its applied index is

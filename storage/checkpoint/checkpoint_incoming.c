@@ -14,6 +14,7 @@
 #include "crypto/digest.h"
 #include "storage/checkpoint/checkpoint_folder.h"
 #include "storage/engine/engine_inner.h"
+#include "storage/engine/scrubber.h"
 #include "storage/open.h"
 #include "storage/view.h"
 
@@ -404,4 +405,20 @@ enum errc incoming_finish(const char *data, const char *id, uint64_t term, uint6
     }
     CRASHPOINT(INCOMING_READY);
     return code == OK ? folder_remove(aside, err) : code;
+}
+
+enum errc incoming_verify(const char *data, const char *id, bool (*goes_on)(void *arg), void *arg,
+                          struct err *err) {
+    char folder[PATH_MAX];
+    struct engine *engine = NULL;
+    struct err ignored;
+    enum errc code = folder_path(folder, data, FOLDER_INCOMING, id, err);
+
+    code = code == OK ? engine_open_apart(folder, ENGINE_READ, &engine, err) : code;
+    code = code == OK ? engine_verify(engine, goes_on, arg, err) : code;
+    engine_close(engine);
+    if (code == ERR_CORRUPT) {
+        (void)!folder_remove(folder, &ignored); /* otherwise the next attempt removes it */
+    }
+    return code;
 }

@@ -10,6 +10,7 @@
 #include "base/disk_space.h"
 #include "base/folder.h"
 #include "base/limits.h"
+#include "storage/engine/damage.h"
 #include "storage/engine/engine_inner.h"
 #include "storage/engine/full_disk.h"
 #include "storage/engine/tidier.h"
@@ -326,7 +327,9 @@ enum errc engine_open_live(const struct engine_options *options, struct engine *
         engine->is_scratch = options->is_scratch;
         engine->recovery_bytes = options->recovery_bytes;
         full_disk_watch(path, options->is_scratch);
-        code = check_room(path, err);
+        engine->path = strdup(path);
+        engine->is_damaged = damage_read(path) != DAMAGE_NONE;
+        code = engine->path != NULL ? check_room(path, err) : err_default(err, ERR_NO_MEMORY);
         if (code == OK) {
             code = folder_make(path, err);
         }
@@ -366,6 +369,7 @@ void engine_close(struct engine *engine) {
     if (engine->env != NULL) {
         rocksdb_env_destroy(engine->env);
     }
+    free(engine->path);
     free(engine);
 }
 

@@ -34,6 +34,9 @@ void engine_close(struct engine *engine);
  * not on the Raft thread. */
 MUSTCHECK enum errc engine_checkpoint(struct engine *engine, const char *path, struct err *err);
 
+/* Returns true if damage has been found in a node's store (damage.h). Any thread, cheap. */
+bool engine_is_damaged(const struct engine *engine);
+
 /* How the store is doing; all bytes over all families. */
 struct engine_metrics {
     bool is_stopped;        /* takes no writes until it has compacted */

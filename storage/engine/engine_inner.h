@@ -39,6 +39,8 @@ struct engine {
     rocksdb_readoptions_t *read;   /* the latest state */
     rocksdb_writeoptions_t *write; /* into the write-ahead log, without sync */
     enum engine_use use;
+    char *path; /* owned; NULL unless this is a node's store on a disk */
+    atomic_bool is_damaged;
     bool is_scratch;
     uint64_t recovery_bytes; /* as in struct engine_options */
     struct hot_records *hot;

@@ -43,7 +43,7 @@ def unproven_guarantees(text: str) -> Iterator[str]:
     for case in TEST_CASE.finditer(text):
         if not any(f"\ndef {case[1]}(" in source and (not case[2] or f'"{case[2]}"' in source) for source in sources):
             yield f"docs/{PAGE_OF_GUARANTEES}: there is no test {case[0]}"
-    for row in [line for line in text.splitlines() if line.startswith("|")][2:]:
+    for row in [row for table in re.findall(r"(?m)(?:^\|.*\n)+", text) for row in table.splitlines()[2:]]:
         failure, *cells = row.strip("| ").split(" | ")
         if not all(TEST_CASE.search(cell) for cell in cells):
             yield f"docs/{PAGE_OF_GUARANTEES}: a cell of the row {failure!r} names no test"

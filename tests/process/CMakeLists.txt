@@ -37,15 +37,15 @@ endif()
 
 # A file runs in the tier full unless one of these lists names it. A single case can have a higher tier than its file (tests/suite.cmake).
 set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
-# Only the tests of packaging and of other projects' tools may stay outside CI.
+# Only the tests of packaging and of other projects' tools may stay outside CI, and the one that takes the whole machine for ten minutes.
 set(CLIENTS tools_go tools_java tools_python tools_rust)
-set(ALL helm install kit_downloads packages portable
+set(ALL false_alarms helm install kit_downloads packages portable
     signing_helper tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault ${CLIENTS})
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
 set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
-    dev_moves dev_nodes directory faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
+    dev_moves dev_nodes directory false_alarms faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
@@ -55,6 +55,7 @@ set(SANITIZED_LATE backup_restore console crashpoints federation golden history 
 list(APPEND SANITIZED_LATE administration audit_ways backup_root_key callers compare group_majority_commands identity_home kit_clock kit_holds kit_seed
     limited_rights lockouts machines overwritten)
 list(APPEND SANITIZED_LATE backup_holes cloud_lag cloud_region cut_off kit_start machines_deployed moving moving_page setup_trust)
+list(APPEND SANITIZED_LATE damaged_stores sick_nodes)
 list(APPEND SANITIZED_LATE any_node health replication versions)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
 # checks, waiting watchers, the tests' helpers, and failover groups.
@@ -86,7 +87,7 @@ needs(libinih-dev group_copies groups upgrade) # to build release 0.1.0
 needs("zsh;fish;mandoc;man-db" help)
 needs("curl;jq" backup_page helm manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
 needs(mount audit authorities proxies backup_targets databases full_disk monitoring runbooks_machines)
-needs("mount;e2fsprogs" backup_target_faults)
+needs("mount;e2fsprogs" backup_target_faults sick_nodes)
 needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
 needs(g++ tools_sdks)
 needs(iproute2 ${CLIENTS})
@@ -105,7 +106,7 @@ needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgres
 set(COST_OF_MOST 20)
 set(COSTS packages=900 portable=800 console=900 guarantees=800 group_automatic=650 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
     crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=130 backup_targets=120 history_members=120
-    directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
+    damaged_stores=110 sick_nodes=110 directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
     canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80
     tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 every_administration=75 link_faults=75 help=70 kms=70 lost_regions=70 runbooks_quorum=70
     audit=65 runbooks_machines=65 backup=60 history_groups=60 status_links=60 failover_groups=55 faults_page=55 federation=55 identity_home=55
@@ -150,7 +151,9 @@ foreach(source ${PROCESS_SOURCES})
   if("${COSTS};" MATCHES "(^|;)${what}=([0-9]+);")
     set(cost ${CMAKE_MATCH_2})
   endif()
-  if(what MATCHES "^(packages|portable)$") # these share a build that compiles the program three times
+  if(what STREQUAL "false_alarms")
+    list(APPEND more TIMEOUT 900)
+  elseif(what MATCHES "^(packages|portable)$") # these share a build that compiles the program three times
     list(APPEND more TIMEOUT 5400)
   elseif(what MATCHES "^(tools_go|tools_rust|upgrade|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
     list(APPEND more TIMEOUT 2400)
@@ -158,3 +161,6 @@ foreach(source ${PROCESS_SOURCES})
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}
                PACKAGES ${COMMON_PACKAGES} ${PACKAGES_${what}} ENVIRONMENT ${ENVIRONMENT})
 endforeach()
+if(TEST process/false_alarms)
+  set_tests_properties(process/false_alarms PROPERTIES RUN_SERIAL ON)
+endif()

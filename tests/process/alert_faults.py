@@ -24,6 +24,7 @@ from cluster import Cluster, eventually, wait_in_sync
 from functions import Functions, Template
 from releases import release_binary
 from runbook import region_command
+from sickness import HANG, delay_syncs, disk_environment, flip_a_bit
 from test_compare import restore_an_old_copy, set_interval
 from test_group_status import CUT, discard_conflicts
 from test_kms import kms_client
@@ -185,6 +186,44 @@ def a_disk_fills(watch):
         subprocess.run(["mount", "-o", f"remount,size={8 * RESERVE_MIB}m", cluster.node_data(EAST)], check=True)
         watch.expect(meanwhile=lambda: wire.call(cluster, "ListSecrets"))
         cluster.stop(EAST)
+
+
+@story
+def a_node_is_sick(watch):
+    with Cluster([EAST], nodes=3) as cluster:
+        _, on_slow_disk, off_in_time = cluster.nodes_of()
+        clock = Clock(cluster.folder)
+        cluster.start(on_slow_disk, wait=False, env=disk_environment(cluster, on_slow_disk))
+        cluster.start(off_in_time, wait=False, env=clock.environment())
+        cluster.start(f"{EAST}/0").wait_ready(EAST)
+        watch.begin(cluster)
+        clock.move(600)
+        delay_syncs(cluster, on_slow_disk, 1200)
+        watch.expect(f"ClockOff {off_in_time}", f"DiskSlow {on_slow_disk}")
+        clock.move(0)
+        delay_syncs(cluster, on_slow_disk, HANG)
+        try:
+            watch.expect_among(f"NodeStuck {on_slow_disk}")
+        finally:
+            delay_syncs(cluster, on_slow_disk, 0)
+        watch.expect()
+
+
+@story
+def a_table_is_damaged(watch):
+    with Cluster([EAST]) as cluster:
+        client, store = cluster.start().client(EAST), cluster.node_data(EAST) / "store"
+        for i in range(20):
+            client.create_secret(Name=f"some/{i}", SecretString="x" * 8000)
+        restart(cluster, EAST)
+        flip_a_bit(cluster, EAST)
+        watch.scrape(cluster)
+        watch.expect(f"StoreDamaged {EAST}", f"RegionDown {EAST}")
+        cluster.stop(EAST)
+        flip_a_bit(cluster, EAST)
+        (store / "DAMAGED").unlink()
+        cluster.start()
+        watch.expect()
 
 
 @story

@@ -1,6 +1,7 @@
 /* A disk that is slow at will, for tests: preloaded between a program and libc. Each sync takes as
  * much longer as the file that SLOW_DISK names says, and so does each write to a regular file but
- * the log: two decimal numbers of milliseconds, "SYNC WRITE", which may change at any time. Without
+ * the log: two decimal numbers of milliseconds, "SYNC WRITE", which may change at any time. A call
+ * hangs for as long as its number is negative. Without
  * the file, or with nothing in it, nothing is slow. Plain system calls, so that it does not matter
  * what else is preloaded or in which order. */
 #include <errno.h>
@@ -13,13 +14,11 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Sleeps, and leaves errno alone. */
-static void dawdle(int place) {
+static long delay_ms(int place) {
     const char *path = getenv("SLOW_DISK");
     char text[64];
     char *end = text;
     long ms = 0;
-    int before = errno;
     int fd = path == NULL ? -1 : (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
 
     if (fd >= 0) {
@@ -30,12 +29,26 @@ static void dawdle(int place) {
             ms = strtol(end, &end, 10);
         }
     }
-    if (ms > 0) {
-        struct timespec left = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
-        while (syscall(SYS_clock_nanosleep, CLOCK_MONOTONIC, 0, &left, &left) != 0 &&
-               errno == EINTR) {
-        }
+    return ms;
+}
+
+static void sleep_ms(long ms) {
+    struct timespec left = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
+
+    while (ms > 0 && syscall(SYS_clock_nanosleep, CLOCK_MONOTONIC, 0, &left, &left) != 0 &&
+           errno == EINTR) {
     }
+}
+
+/* Sleeps, and leaves errno alone. */
+static void dawdle(int place) {
+    const int before = errno;
+    long ms;
+
+    while ((ms = delay_ms(place)) < 0) {
+        sleep_ms(20);
+    }
+    sleep_ms(ms);
     errno = before;
 }
 

@@ -22,6 +22,7 @@ from databases import free_port
 from machine import lacks
 from settings import edit
 from test_backup_targets import ACCESS_DENIED, UNAVAILABLE, Refused, Target, refused, with_mounts
+from sickness import frozen, own_file_system
 from timing import within
 
 REGION = "us-east-1"
@@ -176,26 +177,8 @@ def test_config_check_refuses_a_bucket_that_does_not_answer(config, bucket):
 
 @pytest.fixture
 def disk(tmp_path):
-    """A file system of its own, which a test may freeze."""
-    image, folder = tmp_path / "image", tmp_path / "disk"
-    folder.mkdir()
-    image.touch()
-    os.truncate(image, 16 << 20)
-    for command in (["mkfs.ext4", "-q", image], ["mount", "-o", "loop", image, folder]):
-        if subprocess.run(command, capture_output=True).returncode != 0:
-            lacks("the right to mount a loop device")
-    yield folder
-    subprocess.run(["umount", "--lazy", folder], check=True)
-
-
-@contextlib.contextmanager
-def frozen(folder):
-    """A write to a frozen file system waits in the kernel, where not even SIGKILL ends it."""
-    subprocess.run(["fsfreeze", "--freeze", folder], check=True)
-    try:
-        yield
-    finally:
-        subprocess.run(["fsfreeze", "--unfreeze", folder], check=True)
+    with own_file_system(tmp_path / "image", tmp_path / "disk", 16) as folder:
+        yield folder
 
 
 def is_blocked_below(pid):

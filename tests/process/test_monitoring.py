@@ -94,6 +94,8 @@ BACKUPS = {"backup_interval_seconds": always(DAY), "backup_verify_interval_secon
 TIMES = {
     "NodeDown": (2, 0, {"up": steps(1, 0), "node_info": steps(1, None)}),
     "NodeNotReady": (5, 0, {"node_ready": steps(1, 0)}),
+    "NodeStuck": (1, 0, {"node_stuck": steps(0, 1)}),
+    "ClockOff": (2, 0, {"node_clock_offset_seconds": steps(-299, -300)}),
     "NodeSealed": (2, 0, {"node_sealed": steps(0, 1)}),
     "NodeOutdated": (5, 0, {"node_outdated": steps(0, 1)}),
     "RegionDown": (1, 0, {"node_ready": steps(1, 0)}),
@@ -103,6 +105,8 @@ TIMES = {
     "LevelBehind": (60, 1, {"node_feature_level": always(7), "node_supported_feature_level": steps(7, 8)}),
     "DiskLow": (5, 0, {"disk_reserve_bytes": always(100), "disk_free_bytes": steps(300, 299)}),
     "DiskFull": (1, 0, {"disk_full": steps(0, 1)}),
+    "DiskSlow": (5, 0, {"store_slow": steps(0, 1)}),
+    "StoreDamaged": (0, 0, {"store_damaged": steps(0, 1)}),
     "StoreErrors": (0, 0, {"store_background_errors": steps(0, 1)}),
     "CertificateExpiring": (5, 0, {"certificate_expiry_timestamp_seconds": steps(ago(-14 * DAY), ago(1 - 14 * DAY))}),
     "CertificateAlmostExpired": (5, 0, {"certificate_expiry_timestamp_seconds": steps(ago(-2 * DAY), ago(1 - 2 * DAY))}),

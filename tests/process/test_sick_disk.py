@@ -142,7 +142,7 @@ def test_the_others_go_on():
 
 
 def test_a_changed_byte():
-    """Tables are other bytes than were written, under a node that runs: never a wrong answer, and it does not go on, nor start again."""
+    """Tables are other bytes than were written, under a node that runs: never a wrong answer, and it is not ready again."""
     with Cluster(regions=[REGION]) as cluster:
         config = cluster.config(REGION)
         config.write_text(config.read_text().replace("[node]\n", "[node]\ncache_mib = 1\n"))
@@ -172,8 +172,11 @@ def test_a_changed_byte():
             except botocore.exceptions.ClientError as error:
                 assert error.response["ResponseMetadata"]["HTTPStatusCode"] == 500, error
         print(f"{answers} answers from memory")
-        stops(cluster, REGION, "(Corruption|checksum|corrupt)")
-        cluster.start(wait=False)  # it reads when it opens
+        assert answers < 120 and re.search("event=storage.damaged .*(Corruption|checksum|corrupt)", cluster.tail(REGION, 1_000_000))
+        assert cluster.why_not_ready(REGION) is not None
         process = cluster.processes.pop(REGION)
-        assert process.wait(timeout=60) != 0
+        process.kill()  # a command that met the damage has ended it already
+        process.wait(timeout=60)
+        cluster.start(wait=False)  # it reads when it opens
+        assert cluster.processes.pop(REGION).wait(timeout=60) != 0
         assert re.search("level=error .*(Corruption|checksum|corrupt)", cluster.tail(REGION)), cluster.tail(REGION)

@@ -43,7 +43,7 @@ def address(cluster, region=None):
     return host, int(port)
 
 
-def send(cluster, method="POST", target="/", headers=None, body=b"", region=None):
+def send(cluster, method="POST", target="/", headers=None, body=b"", region=None, timeout=30):
     """Sends exactly these headers, with Host, Connection and Content-Length added where they are missing."""
     host, port = address(cluster, region)
     headers = dict(headers or {})
@@ -52,7 +52,7 @@ def send(cluster, method="POST", target="/", headers=None, body=b"", region=None
         if name.lower() not in names:
             headers[name] = value
     head = f"{method} {target} HTTP/1.1\r\n" + "".join(f"{k}: {v}\r\n" for k, v in headers.items() if v is not None) + "\r\n"
-    with socket.create_connection((host, port), timeout=30) as s:
+    with socket.create_connection((host, port), timeout=timeout) as s:
         s.sendall(head.encode("latin-1") + body)
         data = b""
         while piece := s.recv(65536):
@@ -125,9 +125,9 @@ class Signer:
         return f"/?{query}&X-Amz-Signature={self.signature(method, query, headers, names, body)}"
 
 
-def call(cluster, operation, body=None, headers=None, signer=None, region=None):
+def call(cluster, operation, body=None, headers=None, signer=None, region=None, timeout=30):
     """One call as an SDK makes it. `body`: an object, or bytes."""
     data = body if isinstance(body, bytes) else json.dumps(body if body is not None else {}).encode()
     signer = signer or Signer(cluster)
     return send(cluster, headers=signer.sign(headers={"Content-Type": JSON_TYPE, "X-Amz-Target": f"secretsmanager.{operation}",
-                                                      **(headers or {})}, body=data), body=data, region=region)
+                                                      **(headers or {})}, body=data), body=data, region=region, timeout=timeout)

@@ -1,6 +1,6 @@
 # Simulations of cluster/raft/core/core with a virtual clock, disk and network. Label `sim`. Without arguments a fixed list of seeds runs, and
 # the seed of tests/unit/support/seed.h.
-add_executable(raft_sim raft_sim.c sim_group.c sim_check.c sim_disk.c sim_past.c sim_queue.c sim_room.c ../sim_kit/seeds.c)
+add_executable(raft_sim raft_sim.c sim_group.c sim_check.c sim_disk.c sim_past.c sim_queue.c sim_room.c sim_sick.c ../sim_kit/seeds.c)
 target_compile_options(raft_sim PRIVATE ${REDOUBT_WARNINGS})
 target_link_libraries(raft_sim PRIVATE cluster)
 suite_test(sim/raft COMMAND raft_sim RELEASE quick COST 20)

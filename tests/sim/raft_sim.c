@@ -1,6 +1,6 @@
-/* Simulates groups of nodes under crashes, cuts, losses, pauses, slow and full disks, snapshots and
- * changes of the membership, one group a seed, and checks what must always hold and that the group
- * recovers.
+/* Simulates groups of nodes under crashes, cuts, losses, pauses, slow, hung and full disks,
+ * snapshots and changes of the membership, one group a seed, and checks what must always hold and
+ * that the group recovers.
  *
  *   raft_sim                          the fixed list of seeds and the one of fresh_seed()
  *   raft_sim --seed N [--steps MS]    one seed, of so many virtual milliseconds
@@ -186,6 +186,7 @@ static void mend_all(struct sim_group *group) {
         struct sim_node *node = &group->nodes[id];
         node->paused_until_ms = 0;
         node->slow_until_ms = 0;
+        node->hung_until_ms = node->voted_ms = 0;
         node->full_until_ms = 0;
     }
 }
@@ -208,7 +209,7 @@ static void stop_and_restore(struct sim_group *group) {
 static void fault(struct sim_group *group) {
     struct sim_node *leader = sim_group_leader(group);
     struct sim_node *node = victim(group, leader);
-    switch (sim_random_range(&group->random, 0, 18)) {
+    switch (sim_random_range(&group->random, 0, 19)) {
     case 0:
     case 1:
     case 2:
@@ -246,6 +247,10 @@ static void fault(struct sim_group *group) {
         break;
     case 17:
         stop_and_restore(group);
+        break;
+    case 18:
+        node->hung_until_ms = group->now_ms + sim_random_range(&group->random, 200, 2500);
+        group->counts.hung++;
         break;
     default:
         node->slow_until_ms = group->now_ms + sim_random_range(&group->random, 200, 2000);
@@ -441,6 +446,8 @@ static void add_counts(struct sim_counts *sum, const struct sim_counts *more) {
     sum->full += more->full;
     sum->led_elsewhere += more->led_elsewhere;
     sum->restored += more->restored;
+    sum->hung += more->hung;
+    sum->sick += more->sick;
 }
 
 static struct sim_counts total;
@@ -470,6 +477,10 @@ static void run_seed(uint64_t seed, uint64_t ms) {
     run_until(group, end_ms + HEAL_MS, end_ms);
     check_recovered(group);
     check_calm(group, end_ms);
+    if (count_voters(sim_group_leader(group)) >= 3) {
+        sim_sicken_disks(group);
+        check_recovered(group);
+    }
     sim_delete_on_full_disks(group, count_voters(sim_group_leader(group)));
     add_counts(&total, &group->counts);
     total_committed += group->check.committed_max;
@@ -485,12 +496,12 @@ static void print_totals(void) {
            ", promoted %" PRIu64 ", removed %" PRIu64 ", readdressed %" PRIu64 ", refused %" PRIu64
            ", garbage %" PRIu64 ", reads %" PRIu64 " of %" PRIu64 " answered, transfers %" PRIu64
            ", checkpoints %" PRIu64 ", full disks %" PRIu64 ", led elsewhere %" PRIu64
-           ", restored %" PRIu64 "\n",
+           ", restored %" PRIu64 ", hung disks %" PRIu64 ", sick disks with a bound %" PRIu64 "\n",
            total_committed, total_acknowledged, total.outcome_unknown, total.elections,
            total.crashes, total.lost, total.snapshots, total.installs, total.installs_sent,
            total.adds, total.promotions, total.removals, total.readdresses, total.refused,
            total.garbage, total.reads_answered, total.reads, total.transfers, total.checkpoints,
-           total.full, total.led_elsewhere, total.restored);
+           total.full, total.led_elsewhere, total.restored, total.hung, total.sick);
 }
 
 /* A seed that failed joins the list in the commit that mends it. (What it found gets a unit test

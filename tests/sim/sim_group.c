@@ -77,6 +77,7 @@ static void flush_begin(struct sim_group *group, struct sim_node *node) {
     if (group->now_ms < node->slow_until_ms) {
         latency_ms += sim_random_range(&group->random, 50, 400);
     }
+    latency_ms += node->sync_ms;
     node->durable_candidate = node->state;
     sim_queue_push(&group->queue, (struct sim_event){.time_ms = group->now_ms + latency_ms,
                                                      .kind = SIM_FLUSH,
@@ -163,6 +164,18 @@ static void flush_end(struct sim_group *group, struct sim_node *node) {
 }
 
 /* ---- effects ---- */
+
+static uint64_t later_of(uint64_t a_ms, uint64_t b_ms) {
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
+/* The node waits for the sync of its vote, and sends nothing before that has finished. */
+static void effect_vote(struct sim_group *group, struct sim_node *node,
+                        const struct core_effect *effect) {
+    sim_disk_vote(&node->disk, effect->term, effect->voted_for);
+    node->voted_ms = later_of(group->now_ms + node->sync_ms, node->hung_until_ms);
+    node->paused_until_ms = later_of(node->paused_until_ms, node->voted_ms);
+}
 
 static void effect_role(struct sim_group *group, struct sim_node *node,
                         const struct core_effect *effect) {
@@ -277,7 +290,7 @@ static void effect_send(struct sim_group *group, struct sim_node *node,
         group->counts.lost++;
         return;
     }
-    uint64_t at = group->now_ms + sim_random_range(&group->random, 1, 30);
+    uint64_t at = later_of(group->now_ms, node->voted_ms) + sim_random_range(&group->random, 1, 30);
     if (at < group->link_ms[node->id][to]) {
         at = group->link_ms[node->id][to]; /* one connection keeps its order */
     }
@@ -304,7 +317,7 @@ static void execute_effects(struct sim_group *group, struct sim_node *node) {
     while ((effect = core_next_effect(node->core)) != NULL) {
         switch (effect->kind) {
         case CORE_EFFECT_VOTE:
-            sim_disk_vote(&node->disk, effect->term, effect->voted_for);
+            effect_vote(group, node, effect);
             break;
         case CORE_EFFECT_ROLE:
             effect_role(group, node, effect);
@@ -419,6 +432,7 @@ void sim_node_start(struct sim_group *group, struct sim_node *node) {
                                .heartbeat_ms = SIM_HEARTBEAT_MS,
                                .max_inflight_entries = group->max_inflight,
                                .gather_ms = 4 * SIM_ELECTION_MS,
+                               .stall_ms = SIM_STALL_MS,
                                .seed = (uint32_t)sim_random_range(&group->random, 0, UINT32_MAX)});
     CHECK(node->core != NULL);
     struct sim_image image;
@@ -511,10 +525,11 @@ void sim_node_submit(struct sim_group *group, struct sim_node *node, unsigned n)
     uint64_t term = core_term(node->core);
     uint64_t first = core_last_index(node->core) + 1;
     enum core_role role = core_role(node->core);
+    const bool was_transferring = core_is_transferring(node->core);
     uint64_t given = 0;
     enum errc rc = core_submit(node->core, group->now_ms, commands, n, &given);
-    bool is_refused = rc == (core_is_transferring(node->core) ? ERR_BUSY : ERR_NOT_LEADER);
-    bool may_be_taken = role == CORE_LEADER && !core_is_transferring(node->core);
+    bool is_refused = rc == (was_transferring ? ERR_BUSY : ERR_NOT_LEADER);
+    bool may_be_taken = role == CORE_LEADER && !was_transferring;
     if (may_be_taken != (rc == OK) || (rc != OK && !is_refused) || (rc == OK && given != first)) {
         sim_fail("submit at node %u: %d", node->id, (int)rc);
     }
@@ -651,6 +666,9 @@ static void deliver_wake(struct sim_group *group, struct sim_node *node) {
     if (sim_is_full(group, node) && core_role(node->core) == CORE_LEADER) {
         lead_elsewhere(group, node);
     }
+    if (core_needs_sample(node->core, group->now_ms < node->hung_until_ms || node->sync_ms > 0)) {
+        sim_node_submit(group, node, 1);
+    }
 }
 
 bool sim_group_deliver(struct sim_group *group, const struct sim_event *event) {
@@ -659,9 +677,12 @@ bool sim_group_deliver(struct sim_group *group, const struct sim_event *event) {
     if (!is_mine) {
         return false;
     }
-    if (group->now_ms < node->paused_until_ms) {
+    const uint64_t due_ms =
+        later_of(node->paused_until_ms, event->kind == SIM_FLUSH ? node->hung_until_ms : 0);
+
+    if (group->now_ms < due_ms) {
         struct sim_event later = *event;
-        later.time_ms = node->paused_until_ms;
+        later.time_ms = due_ms;
         sim_queue_push(&group->queue, later);
         return true;
     }

@@ -20,6 +20,7 @@ enum {
     SIM_NODES = 5, /* ids 1 to 5 */
     SIM_ELECTION_MS = 200,
     SIM_HEARTBEAT_MS = 40,
+    SIM_STALL_MS = 5 * SIM_ELECTION_MS,
     SIM_PENDING_MAX = 4096,
     SIM_READS_MAX = 256, /* that wait at one node; the oldest gives up for the next */
     SIM_WRITE_BATCH = 6,
@@ -90,6 +91,9 @@ struct sim_node {
     uint64_t woken_ms;
     uint64_t paused_until_ms;
     uint64_t slow_until_ms;          /* its disk */
+    uint64_t hung_until_ms;          /* no sync finishes before this time */
+    uint64_t sync_ms;                /* each sync takes this much longer */
+    uint64_t voted_ms;               /* the sync of the last vote finishes at this time */
     uint64_t full_until_ms;          /* likewise: no room */
     uint64_t room;                   /* full: the last index that a command may have */
     bool has_reserve;                /* full: it still takes deletions */
@@ -101,7 +105,7 @@ struct sim_node {
 struct sim_counts {
     uint64_t elections, crashes, lost, snapshots, installs, installs_sent, adds, promotions,
         removals, readdresses, refused, garbage, outcome_unknown, reads, reads_answered, transfers,
-        checkpoints, full, led_elsewhere, restored;
+        checkpoints, full, led_elsewhere, restored, hung, sick;
 };
 
 struct sim_group {
@@ -154,6 +158,8 @@ void sim_check_room(const struct sim_group *group, const struct sim_node *node,
                     const struct core_effect *effect);
 /* Fills most disks of a healthy group under writes. A deletion and a read must then succeed. */
 void sim_delete_on_full_disks(struct sim_group *group, unsigned voters);
+/* sim_sick.c: makes disks of a healthy group hang or crawl, and checks that writes go on. */
+void sim_sicken_disks(struct sim_group *group);
 /* raft_sim.c: delivers the events of so many virtual milliseconds, after the healing. */
 void sim_run_for(struct sim_group *group, uint64_t ms);
 /* A read, as a client: checked when it is answered. */

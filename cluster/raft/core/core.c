@@ -27,6 +27,7 @@ struct core *core_new(const struct core_options *options) {
     core->max_inflight_entries = options->max_inflight_entries;
     core->raft.tracer = NULL; /* the default one formats a text in every step */
     core->gather_ms = options->gather_ms;
+    core->stall_ms = options->stall_ms;
     core->seed = options->seed;
     core->wall_ms = options->wall_ms;
     raft_seed(&core->raft, options->seed);

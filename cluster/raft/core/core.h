@@ -100,8 +100,10 @@ struct core_options {
     unsigned heartbeat_ms;
     unsigned max_inflight_entries;
     unsigned gather_ms; /* see core_hear_past; 0: it waits for nobody */
-    uint32_t seed;      /* random, another one in each process */
-    int64_t wall_ms;    /* the wall clock when core_start is called: dates a new life */
+    /* A leader hands over when its disk has held up the region for this long. 0: it never does. */
+    unsigned stall_ms;
+    uint32_t seed;   /* random, another one in each process */
+    int64_t wall_ms; /* the wall clock when core_start is called: dates a new life */
 };
 
 struct core;
@@ -195,6 +197,15 @@ MUSTCHECK enum errc core_read(struct core *core, uint64_t now_ms, uint64_t *ret_
  * over). */
 MUSTCHECK enum errc core_transfer(struct core *core, uint64_t now_ms, uint64_t target);
 bool core_is_transferring(const struct core *core);
+/* Marks a member that should not lead. core_transfer does not choose it as the best voter. */
+void core_set_unfit(struct core *core, uint64_t id, bool is_unfit);
+
+/* A leader compares its disk with the others by the entries that it appends (core_disk.c). Returns
+ * true if it has reason to doubt its disk but no entry to time. The caller then submits a command
+ * that changes nothing. `is_sync_late` says that a sync without entries is taking long. */
+bool core_needs_sample(const struct core *core, bool is_sync_late);
+/* Returns how many transfers this node has begun because of its disk. */
+uint64_t core_disk_handovers(const struct core *core);
 
 /* Change the membership by one: ERR_NOT_LEADER, ERR_BUSY (another change or a transfer runs, or the
  * leader has not committed anything yet), ERR_INVALID_PARAMETER refuse; ERR_NO_QUORUM: the voters

@@ -51,6 +51,7 @@ struct core_peer {
     bool lacks_room;    /* leader: it said so last, in this term */
     bool lets_in;       /* and that it takes what makes room */
     bool takes_backlog; /* and that it knows CORE_FEATURE_BACKLOG */
+    bool is_unfit;      /* core_set_unfit */
     bool has_told;      /* core_hear_past */
     uint64_t heard_ms;  /* when its last message came; 0: never */
     uint64_t
@@ -98,6 +99,17 @@ struct core_transfer {
     bool is_told;    /* libraft was; before that, the log is drained */
 };
 
+/* A leader's comparison of its disk with the others, in one term. */
+struct core_disk {
+    uint64_t term;
+    uint64_t last;  /* the end of the log at the last event */
+    uint64_t index; /* the entry that is being timed, or 0 */
+    uint64_t began_ms;
+    bool is_stored_elsewhere; /* a majority without the leader has stored the entry */
+    uint64_t others_ms;       /* the time which that took */
+    uint64_t lost_ms;         /* the sum of the latest samples that were outrun, all in a row */
+};
+
 /* No group comes so many terms further while a node is away; and whoever says so could use up all
  * of them. */
 #define CORE_LEAP_MAX (UINT64_C(1) << 40)
@@ -108,6 +120,7 @@ struct core {
     unsigned heartbeat_ms;
     unsigned max_inflight_entries;
     unsigned gather_ms;
+    unsigned stall_ms;
     uint32_t seed;
     int64_t wall_ms;     /* when the core was started ... */
     uint64_t started_ms; /* ... and the monotonic clock then */
@@ -140,6 +153,8 @@ struct core {
     struct core_past past; /* what others have told, and this node did not know */
     struct core_reads reads;
     struct core_transfer transfer;
+    struct core_disk disk;
+    uint64_t disk_handovers;
 
     enum core_role role;     /* as told by the last ROLE effect */
     uint64_t term;           /* likewise */
@@ -250,5 +265,12 @@ MUSTCHECK enum errc core_read_receive(struct core *core, uint64_t peer,
 /* core_transfer.c; likewise. */
 MUSTCHECK enum errc core_transfer_advance(struct core *core);
 uint64_t core_transfer_due_ms(const struct core *core);
+/* Begins a transfer within an event, as core_transfer does. Returns false if it cannot. */
+bool core_transfer_begin(struct core *core, uint64_t target);
+
+/* core_disk.c */
+void core_disk_advance(struct core *core);
+/* Returns true while the leader's disk is far behind the others with the entry that it times. */
+bool core_disk_is_outrun(const struct core *core);
 
 #endif

@@ -517,6 +517,7 @@ static void hurry(struct core *core) {
 
 enum errc core_end(struct core *core) {
     hurry(core);
+    core_disk_advance(core);
     enum errc rc = core_transfer_advance(core);
     if (rc == OK) {
         rc = core_reads_advance(core);

@@ -2,7 +2,8 @@
  *
  * libraft's own transfer lets the target run as soon as it has the log's end, but under load there
  * is always more, and most are given up. So nothing new is taken first, and only when the target
- * has it all, and all of it is applied and answered here, is it told to run. */
+ * has it all, and all of it is applied and answered here, is it told to run. A leader whose disk
+ * is far behind does not wait for its own answers, because the disk may never finish. */
 #include "cluster/raft/core/core_internal.h"
 
 bool core_is_transferring(const struct core *core) {
@@ -23,7 +24,7 @@ static bool is_drained(const struct core *core) {
     uint64_t last = core_log_last(&core->log);
     raft_index match = 0;
     return raft_match_index(&core->raft, core->transfer.target, &match) == 0 && match == last &&
-           core->applied == last;
+           (core->applied == last || core_disk_is_outrun(core));
 }
 
 enum errc core_transfer_advance(struct core *core) {
@@ -67,6 +68,7 @@ static uint64_t find_best(struct core *core) {
         const struct raft_server *server = &configuration->servers[i];
         raft_index match = 0;
         if (!is_candidate(core, server) || core_peer_lacks_room(core, server->id) ||
+            core_peer(core, server->id)->is_unfit ||
             raft_match_index(&core->raft, server->id, &match) != 0) {
             continue;
         }
@@ -78,6 +80,24 @@ static uint64_t find_best(struct core *core) {
         }
     }
     return best;
+}
+
+void core_set_unfit(struct core *core, uint64_t id, bool is_unfit) {
+    struct core_peer *peer = core_peer(core, id);
+
+    if (peer != NULL) {
+        peer->is_unfit = is_unfit;
+    }
+}
+
+bool core_transfer_begin(struct core *core, uint64_t target) {
+    target = target != 0 ? target : find_best(core);
+    if (target == 0 || !core_is_live(core, target) || core_is_changing(core)) {
+        return false;
+    }
+    core->transfer = (struct core_transfer){
+        .target = target, .term = core->term, .end_ms = core->now_ms + core->election_timeout_ms};
+    return true;
 }
 
 enum errc core_transfer(struct core *core, uint64_t now_ms, uint64_t target) {
@@ -96,15 +116,5 @@ enum errc core_transfer(struct core *core, uint64_t now_ms, uint64_t target) {
         return ERR_BUSY;
     }
     core_begin(core, now_ms);
-    if (target == 0) {
-        target = find_best(core);
-    } else if (!core_is_live(core, target)) {
-        target = 0;
-    }
-    if (target == 0) {
-        return ERR_UNAVAILABLE;
-    }
-    core->transfer = (struct core_transfer){
-        .target = target, .term = core->term, .end_ms = core->now_ms + core->election_timeout_ms};
-    return core_end(core);
+    return core_transfer_begin(core, target) ? core_end(core) : ERR_UNAVAILABLE;
 }

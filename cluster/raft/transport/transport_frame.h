@@ -37,7 +37,10 @@ enum frame_flags {
     FRAME_IS_SEALED = 1,   /* it has no root key */
     FRAME_IS_OUTDATED = 2, /* its store is older than its promises */
     FRAME_HAS_TWIN = 4,    /* the receiver has: another process runs with its identity */
-    FRAME_IS_NEW = 8       /* its log was empty when its process began */
+    FRAME_IS_NEW = 8,      /* its log was empty when its process began */
+    FRAME_IS_DAMAGED = 16, /* a table of its store has failed a checksum */
+    FRAME_IS_AILING = 32,  /* its disk is full, or a sync is taking long */
+    FRAME_IS_UNFIT = 64,   /* it should not lead */
 };
 
 enum {

@@ -29,6 +29,7 @@
 #include "api/request_regions.h"
 #include "api/sign_in_calls.h"
 #include "api/status/overview_checks.h"
+#include "api/status/vitals.h"
 #include "api/watch_hub.h"
 #include "base/limits.h"
 #include "replication/inbound.h"
@@ -316,6 +317,10 @@ void primaries_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
 void probe_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+
+void vitals_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
 void overview_note_probe(const struct service *at, const char *region, bool is_retry) {

@@ -13,6 +13,7 @@
 #include "api/peer/touch_endpoint.h"
 #include "api/request_state.h"
 #include "api/status/overview_checks.h"
+#include "api/status/vitals.h"
 #include "tests/unit/support/admin_ops_fake.h"
 #include "tests/unit/support/open_keyring.h"
 #include "tests/unit/support/peer_names.h"
@@ -103,6 +104,9 @@ void touch_handle(struct exchange *exchange, const struct service *service) {
 void primaries_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
+void vitals_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
 void probe_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
@@ -181,6 +185,8 @@ static const struct expected {
     {"POST", "/v1/keys/exchange", true, false, false},
     {"POST", "/v1/keys/check", true, false, false},
     {"POST", "/v1/keys/copies", true, false, false},
+    /* Any peer learns the time, and whether this node is ready. */
+    {"POST", "/v1/vitals", true, true, true},
     /* A member learns this region's opinion about the primaries of their automatic groups. */
     {"POST", "/v1/groups/probe", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */

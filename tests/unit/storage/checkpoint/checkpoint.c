@@ -405,6 +405,46 @@ static void test_corruption(void **state) {
     engine_close(engine);
 }
 
+static void flip_bit_in_largest_file(const char *data, const char *folder,
+                                     const struct checkpoint_manifest *manifest) {
+    const struct checkpoint_file *largest = &manifest->files[0];
+    uint8_t byte = 0;
+
+    for (size_t i = 1; i < manifest->n_files; i++) {
+        largest = manifest->files[i].size > largest->size ? &manifest->files[i] : largest;
+    }
+    const int fd =
+        open(rig_path(rig_path(data, folder, manifest->id).text, largest->name, "").text, O_RDWR);
+
+    assert_int_equal(pread(fd, &byte, 1, (off_t)largest->size / 2), 1);
+    byte ^= 4;
+    assert_int_equal(pwrite(fd, &byte, 1, (off_t)largest->size / 2), 1);
+    assert_int_equal(close(fd), 0);
+}
+
+/* The digests of a manifest cannot show that a table was already damaged when they were taken. */
+static void test_a_damaged_table_is_neither_sent_nor_used(void **state) {
+    struct engine *engine = rig_open(from);
+    struct checkpoint_manifest *refused = NULL;
+    struct err err = {.message = ""};
+
+    rig_fill(engine, 1, 500);
+    struct checkpoint_manifest *manifest = make(engine);
+
+    assert_true(rig_carry(from, to, manifest, UINT32_MAX, SIZE_MAX));
+    assert_ok(incoming_verify(to, manifest->id, NULL, NULL, ERR));
+    flip_bit_in_largest_file(to, "incoming", manifest);
+    assert_int_equal(incoming_verify(to, manifest->id, NULL, NULL, &err), ERR_CORRUPT);
+    assert_false(rig_exists(to, "incoming", manifest->id));
+
+    flip_bit_in_largest_file(from, "checkpoints", manifest); /* a hard link to the store's table */
+    assert_false(engine_is_damaged(engine));
+    assert_int_equal(checkpoint_make(engine, from, world_system(), 7, &refused, &err), ERR_CORRUPT);
+    assert_true(engine_is_damaged(engine) && rig_exists(from, "store", "DAMAGED"));
+    checkpoint_manifest_free(manifest);
+    engine_close(engine);
+}
+
 static void test_wrong_pieces(void **state) {
     struct engine *engine = rig_open(from);
     struct checkpoint_manifest *manifest;
@@ -471,6 +511,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_resumes, setup, teardown),
         cmocka_unit_test_setup_teardown(test_what_was_there, setup, teardown),
         cmocka_unit_test_setup_teardown(test_corruption, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_damaged_table_is_neither_sent_nor_used, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_wrong_pieces, setup, teardown),
         cmocka_unit_test_setup_teardown(test_finish_refuses, setup, teardown),
     };

@@ -1,0 +1,264 @@
+#include "api/status/vitals.h"
+
+#include "api/health.h"
+#include "api/response.h"
+#include "base/bytes.h"
+#include "base/log.h"
+#include "base/shifted_world.h"
+#include "base/ticker.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    TURN_MS = 250,
+    NODE_INTERVAL_MS = 1000,
+    REGION_INTERVAL_MS = 5000,
+    CALL_MS = 1500,
+    /* The clock of a silent node still counts for this long. Otherwise the loss of one node of
+     * three would leave no majority against a wrong clock. */
+    CLOCK_MEMORY_MS = 10 * 60 * 1000,
+    WITNESSES_MAX = 2 * LIMIT_PEERS,
+};
+
+#define TIME_MASK (UINT64_MAX >> 4) /* keeps differences of times from overflowing */
+
+/* Another node of this region, or any node of a peer region. Times are monotonic. */
+struct witness {
+    struct vitals_checker *checker;
+    uint64_t node;                      /* 0 for a region */
+    char region[LIMIT_REGION_NAME + 1]; /* "" if the entry is free */
+    bool is_wanted;
+    bool is_called;
+    uint64_t called_ms;
+    uint64_t failing_ms; /* the start of the first of the latest calls that failed, or 0 */
+    uint64_t heard_ms;   /* 0 if its clock is unknown */
+    int64_t ahead_ms;    /* its wall clock, minus this node's monotonic clock */
+};
+
+struct vitals_checker {
+    struct service *service;
+    const struct http_server *http;
+    struct ticker ticker;
+    pthread_mutex_t lock; /* protects `witnesses` */
+    struct witness witnesses[WITNESSES_MAX];
+    uint64_t leader, leader_ms; /* the leader, and since when it has been known */
+};
+
+void vitals_handle(struct exchange *exchange, const struct service *service) {
+    struct node_status status;
+    uint8_t time[sizeof(uint64_t)];
+
+    node_status(service->node, &status);
+    put_be64(time, (uint64_t)world_real_ms(service->world));
+    response_send_bytes(exchange, health_service_reason(service, &status) == NULL ? 200 : 503,
+                        "application/octet-stream", time, sizeof(time));
+}
+
+/* --- calls --- */
+
+/* Runs on the peer client's thread. A node of another region that is not ready may have a wrong
+ * clock, and does not speak for its region. */
+static void call_done(struct peer_call *call) {
+    struct witness *witness = call->arg;
+    struct vitals_checker *checker = witness->checker;
+    const uint64_t now_ms = world_mono_ms(checker->service->world);
+
+    CHECK(pthread_mutex_lock(&checker->lock) == 0);
+    witness->is_called = false;
+    if (call->code == OK) {
+        witness->failing_ms = 0;
+    } else if (call->code != ERR_BUSY && witness->failing_ms == 0) {
+        witness->failing_ms = witness->called_ms;
+    }
+    if (call->code == OK && call->response.len == sizeof(uint64_t) &&
+        (call->status == 200 || (call->status == 503 && witness->node != 0))) {
+        witness->heard_ms = now_ms;
+        witness->ahead_ms = (int64_t)(get_be64(call->response.data) & TIME_MASK) - (int64_t)now_ms;
+    }
+    CHECK(pthread_mutex_unlock(&checker->lock) == 0);
+    peer_call_free(call);
+}
+
+static void call_if_due(struct witness *witness, uint64_t now_ms) {
+    const uint64_t interval_ms = witness->node != 0 ? NODE_INTERVAL_MS : REGION_INTERVAL_MS;
+    /* A leader that was unreachable may be back, and clients wait for this node to be ready. */
+    const bool is_urgent =
+        witness->node != 0 && witness->node == witness->checker->leader && witness->failing_ms != 0;
+    const bool is_due = witness->called_ms == 0 || now_ms - witness->called_ms >= interval_ms;
+    struct peer_call *call = !witness->is_called && (is_due || is_urgent) ? peer_call_new() : NULL;
+
+    if (call == NULL) {
+        return;
+    }
+    call->node = witness->node;
+    call->region = witness->region;
+    call->path = PEER_VITALS_PATH;
+    call->content_type = "application/octet-stream";
+    call->timeout_ms = CALL_MS;
+    call->is_probe = true;
+    call->done_cb = call_done;
+    call->arg = witness;
+    witness->called_ms = now_ms;
+    witness->is_called = peer_client_call(witness->checker->service->peers, call) == OK;
+    if (!witness->is_called) {
+        peer_call_free(call);
+    }
+}
+
+static void want(struct vitals_checker *checker, uint64_t node, const char *region) {
+    struct witness *unused = NULL;
+
+    for (size_t i = 0; i < WITNESSES_MAX; i++) {
+        struct witness *witness = &checker->witnesses[i];
+
+        if (witness->node == node && strcmp(witness->region, region) == 0) {
+            witness->is_wanted = true;
+            return;
+        }
+        unused = unused == NULL && witness->region[0] == '\0' ? witness : unused;
+    }
+    if (unused != NULL) {
+        *unused = (struct witness){.checker = checker, .node = node, .is_wanted = true};
+        (void)snprintf(unused->region, sizeof(unused->region), "%s", region);
+    }
+}
+
+/* An isolated peer is not trusted, so it must not be able to take this node out of service. */
+static void want_region(void *arg, const struct peer_region *region) {
+    if (peer_region_is_peer(region) && !peer_region_is_cloud(region) && !region->is_isolated) {
+        want(arg, 0, region->name);
+    }
+}
+
+/* A region of fewer than three nodes cannot outvote a wrong clock, so it also asks its peers. */
+static void call_witnesses(struct vitals_checker *checker, const struct node_status *status,
+                           uint64_t now_ms) {
+    const struct service *service = checker->service;
+
+    for (size_t i = 0; i < status->n_members; i++) {
+        if (!status->members[i].is_self) {
+            want(checker, status->members[i].id, service->region);
+        }
+    }
+    if (status->n_members < 3 && service->regions != NULL && service->test == NULL) {
+        peer_regions_each(service->regions, want_region, checker);
+    }
+    for (size_t i = 0; i < WITNESSES_MAX; i++) {
+        struct witness *witness = &checker->witnesses[i];
+
+        if (witness->is_wanted) {
+            call_if_due(witness, now_ms);
+        } else if (!witness->is_called) {
+            *witness = (struct witness){.node = 0};
+        }
+        witness->is_wanted = false;
+    }
+}
+
+/* --- findings --- */
+
+static bool misses_leader(struct vitals_checker *checker, const struct node_status *status,
+                          uint64_t now_ms) {
+    if (checker->leader != status->leader) {
+        checker->leader = status->leader;
+        checker->leader_ms = now_ms;
+    }
+    for (size_t i = 0; status->leader != 0 && i < WITNESSES_MAX; i++) {
+        const struct witness *witness = &checker->witnesses[i];
+
+        if (witness->node == status->leader && witness->failing_ms != 0) {
+            return now_ms - witness->failing_ms >= LIMIT_STUCK_MS &&
+                   now_ms - checker->leader_ms >= LIMIT_STUCK_MS;
+        }
+    }
+    return false;
+}
+
+static int compare_offsets(const void *a, const void *b) {
+    return (*(const int64_t *)a > *(const int64_t *)b) -
+           (*(const int64_t *)a < *(const int64_t *)b);
+}
+
+/* Returns how far this node's clock is ahead of the others: of the one in the middle, or of the
+ * nearer one of two in the middle. Sets *ret_is_outvoted if at least two others, and most of them,
+ * agree on that time. If all clocks differ, nobody is outvoted, and the region goes on serving. */
+static int64_t compare_clocks(const struct vitals_checker *checker, uint64_t now_ms,
+                              bool *ret_is_outvoted) {
+    const int64_t own_ms = world_real_ms(checker->service->world) - (int64_t)now_ms;
+    int64_t offsets[WITNESSES_MAX];
+    size_t n = 0, agreeing = 0;
+
+    for (size_t i = 0; i < WITNESSES_MAX; i++) {
+        const struct witness *witness = &checker->witnesses[i];
+
+        if (witness->heard_ms != 0 && now_ms < witness->heard_ms + CLOCK_MEMORY_MS) {
+            offsets[n++] = own_ms - witness->ahead_ms;
+        }
+    }
+    qsort(offsets, n, sizeof(*offsets), compare_offsets);
+    const int64_t low = n > 0 ? offsets[(n - 1) / 2] : 0;
+    const int64_t high = n > 0 ? offsets[n / 2] : 0;
+    const int64_t offset_ms = llabs(low) < llabs(high) ? low : high;
+
+    for (size_t i = 0; i < n; i++) {
+        agreeing += llabs(offsets[i] - offset_ms) < LIMIT_CLOCK_OFF_MS ? 1 : 0;
+    }
+    *ret_is_outvoted = llabs(offset_ms) > LIMIT_CLOCK_APART_MS && agreeing >= 2 && agreeing > n / 2;
+    return offset_ms;
+}
+
+static uint64_t turn(void *arg) {
+    struct vitals_checker *checker = arg;
+    struct service *service = checker->service;
+    struct vitals *vitals = &service->vitals;
+    const uint64_t now_ms = world_mono_ms(service->world);
+    struct node_status status;
+    bool is_outvoted = false;
+
+    node_status(service->node, &status);
+    CHECK(pthread_mutex_lock(&checker->lock) == 0);
+    atomic_store(&vitals->misses_leader, misses_leader(checker, &status, now_ms));
+    call_witnesses(checker, &status, now_ms);
+    atomic_store(&vitals->clock_offset_ms, compare_clocks(checker, now_ms, &is_outvoted));
+    CHECK(pthread_mutex_unlock(&checker->lock) == 0);
+    atomic_store(&vitals->has_stuck_thread,
+                 http_server_stalled_ms(checker->http) >= LIMIT_STUCK_MS ||
+                     peer_client_stalled_ms(service->peers) >= LIMIT_STUCK_MS);
+    atomic_store(&vitals->checked_ms, now_ms);
+    if (atomic_exchange(&vitals->has_wrong_clock, is_outvoted) != is_outvoted && is_outvoted) {
+        LOG_ERROR("clock.outvoted", F_I64("ahead_ms", atomic_load(&vitals->clock_offset_ms)),
+                  F_STR("detail", "most other nodes disagree with this node's clock. The node is "
+                                  "not ready until its clock is corrected"));
+    }
+    node_set_unfit(service->node, is_outvoted);
+    return TURN_MS;
+}
+
+struct vitals_checker *vitals_start(struct service *service, const struct http_server *http) {
+    struct vitals_checker *checker = calloc(1, sizeof(*checker));
+
+    if (checker != NULL) {
+        checker->service = service;
+        checker->http = http;
+        CHECK(pthread_mutex_init(&checker->lock, NULL) == 0);
+        ticker_start(&checker->ticker, "vitals", 0, turn, checker);
+    }
+    return checker;
+}
+
+void vitals_stop(struct vitals_checker *checker) {
+    if (checker != NULL) {
+        ticker_join(&checker->ticker);
+        atomic_store(&checker->service->vitals.checked_ms, 0);
+    }
+}
+
+void vitals_free(struct vitals_checker *checker) {
+    if (checker != NULL) {
+        CHECK(pthread_mutex_destroy(&checker->lock) == 0);
+        free(checker);
+    }
+}

@@ -1,0 +1,126 @@
+"""Ways to make a running node sick, and to ask it how it is."""
+import contextlib
+import ctypes
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import time
+import urllib.error
+import urllib.request
+from collections.abc import Iterator
+from typing import Any
+
+import cluster as harness
+from clock import preloaded
+from cluster import Cluster
+from machine import lacks
+
+SLOW_DISK = os.environ.get("REDOUBT_SLOW_DISK_LIBRARY") or str(pathlib.Path(harness.BINARY).parent / "tests/process/libslow_disk.so")
+HANG = -1
+
+
+def disk_environment(cluster: Cluster, node: str) -> dict[str, str]:
+    return dict(preloaded(SLOW_DISK, SLOW_DISK=str(cluster.node_folder(node) / "disk")))
+
+
+def delay_syncs(cluster: Cluster, node: str, ms: int) -> None:
+    """The node must have been started with disk_environment()."""
+    new = cluster.node_folder(node) / "disk.new"
+    new.write_text(f"{ms} 0")
+    new.replace(new.with_suffix(""))
+
+
+@contextlib.contextmanager
+def own_file_system(image: pathlib.Path, folder: pathlib.Path, mib: int) -> Iterator[pathlib.Path]:
+    """Mounts a new file system, which a test may freeze."""
+    folder.mkdir(exist_ok=True)
+    image.touch()
+    os.truncate(image, mib << 20)
+    for command in (["mkfs.ext4", "-q", str(image)], ["mount", "-o", "loop", str(image), str(folder)]):
+        if subprocess.run(command, capture_output=True).returncode != 0:
+            lacks("the right to mount a loop device")
+    try:
+        yield folder
+    finally:
+        subprocess.run(["umount", "--lazy", folder], check=True)
+
+
+@contextlib.contextmanager
+def frozen(folder: pathlib.Path) -> Iterator[None]:
+    """A write to a frozen file system waits in the kernel, where not even SIGKILL ends it."""
+    subprocess.run(["fsfreeze", "--freeze", folder], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["fsfreeze", "--unfreeze", folder], check=True)
+
+
+@contextlib.contextmanager
+def stopped_thread(cluster: Cluster, node: str, name: str) -> Iterator[None]:
+    """Stops one thread of a node, as a debugger does."""
+    seize, interrupt, detach, all_kinds = 0x4206, 0x4207, 17, 0x40000000
+    tasks = pathlib.Path(f"/proc/{cluster.processes[node].pid}/task").iterdir()
+    thread = next(int(task.name) for task in tasks if (task / "comm").read_text().strip() == name)
+    ptrace = ctypes.CDLL(None).ptrace
+    if ptrace(seize, thread, None, None) != 0:
+        lacks("the right to trace a process")
+    ptrace(interrupt, thread, None, None)
+    os.waitpid(thread, all_kinds)
+    try:
+        yield
+    finally:
+        ptrace(detach, thread, None, None)
+
+
+def flip_a_bit(cluster: Cluster, node: str, where: float = 0.5) -> None:
+    """Changes the largest table of the state. Its last bytes name its column family."""
+    tables = [table for table in (cluster.node_data(node) / "store").glob("*.sst") if b"state" in table.read_bytes()[-3000:]]
+    with open(max(tables, key=os.path.getsize), "r+b") as file:
+        at = int((os.fstat(file.fileno()).st_size - 1) * where)
+        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, at)[0] ^ 4]), at)
+
+
+def probe(cluster: Cluster, node: str, path: str) -> tuple[int, str]:
+    """Returns the status and the text of /livez or /readyz. The status is 0 without an answer."""
+    try:
+        with urllib.request.urlopen(cluster.metrics_endpoint(node) + path, timeout=0.5) as answer:
+            return answer.status, answer.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+    except OSError as error:
+        return 0, str(error)
+
+
+def problems(cluster: Cluster, node: str) -> set[tuple[str, Any]]:
+    """Returns the kind and the node id of each problem that `redoubt status` reports at `node`."""
+    done = subprocess.run([cluster.binary(node), "status", "--json", "--config", cluster.config(node)], capture_output=True, text=True, timeout=60)
+    found = {(problem["kind"], problem.get("node")) for problem in json.loads(done.stdout)["problems"]}
+    assert (done.returncode != 0) == bool(found), done
+    return found
+
+
+class Watchdog:
+    """Stands in for systemd's end of the watchdog."""
+
+    def __init__(self, path: pathlib.Path) -> None:
+        self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        name = f"\0{path}"[:100]
+        self.socket.bind(name)
+        self.socket.setblocking(False)
+        self.environment = {"NOTIFY_SOCKET": "@" + name[1:], "WATCHDOG_USEC": "400000"}
+
+    def drain(self) -> list[bytes]:
+        received = []
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                received.append(self.socket.recv(100))
+        return received
+
+    def is_fed(self) -> bool:
+        for _ in range(2):  # a sender that waits for room in the queue delivers an old message
+            self.drain()
+            time.sleep(0.05)
+        time.sleep(0.6)
+        return b"WATCHDOG=1" in self.drain()
