@@ -9,13 +9,7 @@
 #include "base/node_id.h"
 #include "base/world.h"
 #include "net/curl_library.h"
-#include "net/link_faults.h"
-#include "net/peer_identity.h"
-#include "net/peer_pools.h"
-#include "net/peer_route.h"
-#include "net/peer_transfer.h"
-#include "net/peer_watch.h"
-#include "net/resolver.h"
+#include "net/peer_client_inner.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -28,46 +22,6 @@
 enum {
     IDLE_TRANSFERS = 64, /* easy handles kept for the next call */
     WAIT_MAX_MS = 1000,
-};
-
-struct peer_client {
-    /* Any thread. */
-    struct mailbox *box;
-    atomic_size_t n_calls; /* admitted and not completed */
-    atomic_bool stopping;
-    atomic_bool woken;
-    atomic_bool has_cancelled;        /* a call among those that run, or that wait in the box */
-    atomic_bool has_names;            /* the resolver has news */
-    atomic_uint_fast64_t reloaded_ms; /* 0: never */
-    atomic_uint_fast64_t turn_ms;     /* the latest time for the next turn; 0 before the first */
-    _Atomic(struct peer_identity *) fresh; /* owned; of a reload, not taken yet */
-    struct routes routes;
-    struct peer_regions *regions; /* owned */
-    struct resolver_watcher watcher;
-    /* Constant after peer_client_start. */
-    struct link_faults *faults; /* borrowed; NULL: there are none */
-    struct keyring *keyring;    /* borrowed; may be NULL */
-    uint64_t own_node;
-    void (*tick)(void *arg, unsigned *ret_wait_ms);
-    void *tick_arg;
-    bool (*detour)(void *arg, struct peer_call *call); /* NULL: there is none */
-    void *detour_arg;
-    pthread_t thread;
-    bool started, closed;
-    /* The client's thread. */
-    CURLM *multi;
-    struct peer_pools pools;
-    struct peer_watch watch;
-    struct peer_identity *identity; /* owned */
-    unsigned identity_number;       /* it changes with it */
-    uint64_t tick_due_ms;
-    uint64_t unanswered_ms; /* when the last request left that had no answer in time; 0: none did */
-    struct transfer *idle;
-    size_t n_idle;
-    struct transfer *active[LIMIT_PEER_CALLS];
-    size_t n_active;
-    size_t n_held;         /* of the active ones, those that curl does not have */
-    unsigned table_number; /* of the faults that all of them have met */
 };
 
 /* ---- Transfers (peer_transfer.h) are kept for the next call ---- */
@@ -160,7 +114,7 @@ static bool transfer_start(struct peer_client *client, struct transfer *transfer
 
 /* Off the multi handle and the list of active ones; the caller completes the call, or enlists the
  * transfer again. */
-static struct peer_call *transfer_detach(struct peer_client *client, struct transfer *transfer) {
+struct peer_call *transfer_detach(struct peer_client *client, struct transfer *transfer) {
     CHECK(client->active[transfer->at] == transfer);
     client->n_active--;
     client->active[transfer->at] = client->active[client->n_active];
@@ -175,8 +129,7 @@ static struct peer_call *transfer_detach(struct peer_client *client, struct tran
 }
 
 /* What became of it goes to the caller; the transfer is detached. */
-static void transfer_finish(struct peer_client *client, struct transfer *transfer,
-                            CURLcode result) {
+void transfer_finish(struct peer_client *client, struct transfer *transfer, CURLcode result) {
     struct peer_call *call = transfer->call;
     const bool is_unsent = !transfer->is_begun;
     enum errc code = ERR_REGION_UNREACHABLE;
@@ -211,8 +164,8 @@ static void transfer_finish(struct peer_client *client, struct transfer *transfe
 }
 
 /* Nobody but us has it, until then or the end of its time. */
-static void transfer_keep(struct peer_client *client, struct transfer *transfer,
-                          enum transfer_hold hold, uint64_t wait_ms) {
+void transfer_keep(struct peer_client *client, struct transfer *transfer, enum transfer_hold hold,
+                   uint64_t wait_ms) {
     uint64_t until_ms = world_mono_ms(world_system()) + wait_ms;
 
     transfer->hold = hold;
@@ -258,7 +211,7 @@ static void transfer_connect(struct peer_client *client, struct transfer *transf
     }
 }
 
-static void transfer_go(struct peer_client *client, struct transfer *transfer) {
+void transfer_go(struct peer_client *client, struct transfer *transfer) {
     struct peer_call *call = transfer->call;
 
     if (find_route(client, transfer)) {
@@ -270,53 +223,7 @@ static void transfer_go(struct peer_client *client, struct transfer *transfer) {
                   call->node != 0 ? "the node is not known" : "the region is no longer a peer");
 }
 
-/* ---- Faults on purpose (link_faults.h) ---- */
-
-/* As it looks from here: no connection comes, or one is silent. */
-static void transfer_lose(struct peer_client *client, struct transfer *transfer, bool is_cut) {
-    const size_t n = transfer->turn.n > 0 ? transfer->turn.n : 1;
-    const uint64_t wait_ms = !transfer->is_begun ? n * LIMIT_PEER_CONNECT_MS
-                             : is_cut            ? UINT32_MAX
-                                                 : LINK_LOSS_NOTICED_MS;
-
-    transfer_keep(client, transfer, HOLD_LOST, wait_ms);
-}
-
-/* Its request leaves: at once where nothing is wrong. */
-static void transfer_depart(struct peer_client *client, struct transfer *transfer) {
-    const struct link link = transfer_link(transfer);
-    unsigned wait_ms = link_faults_wait_ms(client->faults);
-
-    if (wait_ms > 0) {
-        transfer_keep(client, transfer, HOLD_UNTOLD, wait_ms);
-    } else if (link.to.delay_ms > 0) {
-        transfer_keep(client, transfer, HOLD_REQUEST, link.to.delay_ms);
-    } else {
-        transfer_go(client, transfer);
-    }
-}
-
-/* Curl is done with it. True: the caller is not to hear of it yet. */
-static bool transfer_meets_fault(struct peer_client *client, struct transfer *transfer,
-                                 CURLcode result) {
-    const struct link link = transfer_link(transfer);
-
-    if (transfer->is_refused) {
-        transfer_lose(client, transfer, link.to.is_cut);
-        return true;
-    }
-    if (result != CURLE_OK) {
-        return false;
-    }
-    if (link_faults_lose(client->faults, &link.from)) {
-        transfer_lose(client, transfer, link.from.is_cut);
-    } else if (link.from.delay_ms > 0) {
-        transfer_keep(client, transfer, HOLD_ANSWER, link.from.delay_ms);
-    } else {
-        return false;
-    }
-    return true;
-}
+/* ---- Starting and ending transfers ---- */
 
 /* True: it goes by another way, or comes back from it. */
 static bool call_takes_detour(struct peer_client *client, struct peer_call *call) {
@@ -363,59 +270,6 @@ static void transfer_end(struct peer_client *client, struct transfer *transfer, 
     }
     if (!transfer_meets_fault(client, transfer, result)) {
         transfer_finish(client, transfer, result);
-    }
-}
-
-/* Its time as a held one is over, or the faults have changed. */
-static void transfer_release(struct peer_client *client, struct transfer *transfer) {
-    const struct link link = transfer_link(transfer);
-    const bool is_due = world_mono_ms(world_system()) >= transfer->hold_until_ms;
-    const enum transfer_hold hold = transfer->hold;
-    /* Where the link is healthy again, what was lost in it does not hold its caller up. */
-    const bool is_over =
-        is_due || hold == HOLD_UNTOLD ||
-        (hold == HOLD_LOST && !link_fault_is_lossy(&link.to) && !link_fault_is_lossy(&link.from));
-
-    if (!is_over) {
-        return;
-    }
-    (void)transfer_detach(client, transfer);
-    if (hold == HOLD_LOST || (is_due && transfer->hold_until_ms == transfer->deadline_ms)) {
-        (void)snprintf(transfer->error, sizeof(transfer->error), "%s in time (injected fault)",
-                       transfer->is_begun ? "no answer" : "no connection");
-        transfer_finish(client, transfer, CURLE_OPERATION_TIMEDOUT);
-    } else if (hold == HOLD_UNTOLD) {
-        transfer_depart(client, transfer);
-    } else if (hold == HOLD_REQUEST) {
-        transfer_go(client, transfer);
-    } else if (link.from.is_cut) {
-        transfer_lose(client, transfer, true);
-    } else {
-        transfer_finish(client, transfer, CURLE_OK);
-    }
-}
-
-/* The last one takes the place of one that is taken off, and what is enlisted again goes behind. */
-static void meet_faults(struct peer_client *client) {
-    unsigned number = link_faults_version(client->faults);
-    bool is_changed = number != client->table_number;
-
-    if (!is_changed && client->n_held == 0) {
-        return;
-    }
-    client->table_number = number;
-    for (size_t i = client->n_active; i > 0; i--) {
-        struct transfer *transfer = client->active[i - 1];
-        if (transfer->hold == HOLD_NAME) {
-            continue; /* meet_names */
-        }
-        if (transfer->hold != HOLD_NONE) {
-            transfer_release(client, transfer);
-        } else if (is_changed && transfer_link(transfer).to.is_cut &&
-                   (!transfer->is_begun || transfer->sent < transfer->call->body.len)) {
-            (void)transfer_detach(client, transfer);
-            transfer_lose(client, transfer, true);
-        }
     }
 }
 
@@ -579,7 +433,7 @@ static void *run(void *arg) {
         }
         end_transfers(client);
         cancel_some(client);
-        meet_faults(client);
+        transfers_meet_faults(client);
         meet_names(client);
         wait_for_events(client, peer_watch_run(&client->watch, client->active, client->n_active,
                                                transfer_give_up, client));

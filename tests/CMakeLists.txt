@@ -20,7 +20,8 @@ set(WITH_THREADS api/http/http_admission api/http/http_aside api/http/http_limit
 # These unit tests compute for long, mostly on random input. Their second run, under AddressSanitizer, is in the tier all.
 set(SANITIZED_LATE api/access/permissions api/admin/events_pages api/secretsmanager/list_random backup/manager/holes crypto/root_key/root_source
     model/policy_reach model/schedule_random replication/directory_histories replication/exchange replication/lives_random storage/index
-    storage/index_build storage/view_list transfer/files/sealed_file)
+    storage/index_build storage/view_list transfer/files/sealed_file transfer/files/secret_file rotation/runner replication/shipper_pace
+    replication/shipper_turns)
 set(WITH_OPENSSL backup/manager/holes backup/recovery)
 
 file(GLOB_RECURSE UNIT_SOURCES RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit CONFIGURE_DEPENDS unit/*.c)

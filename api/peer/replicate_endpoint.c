@@ -199,7 +199,9 @@ static void delivery_check_leader(struct waiter *waiter) {
     const uint64_t leader = node_leader(waiter->service->node);
 
     delivery->has_lost_leader = leader != 0 && leader != delivery->call->node;
-    if (delivery->has_lost_leader || delivery_time_left(delivery) == 0) {
+    if (delivery_time_left(delivery) == 0) {
+        delivery_overdue(waiter);
+    } else if (delivery->has_lost_leader) {
         peer_client_cancel(waiter->service->peers, delivery->call);
     } else {
         waiter_timer(waiter, LEADER_CHECK_MS, delivery_check_leader);

@@ -17,6 +17,9 @@ enum {
     NODE_INTERVAL_MS = 1000,
     REGION_INTERVAL_MS = 5000,
     CALL_MS = 1500,
+    /* If all clocks jump together, the last readings of the others are out of date. So a node asks
+     * again for this long before it believes that its own clock is wrong. */
+    DOUBT_MS = 1500,
     /* The clock of a silent node still counts for this long. Otherwise the loss of one node of
      * three would leave no majority against a wrong clock. */
     CLOCK_MEMORY_MS = 10 * 60 * 1000,
@@ -45,6 +48,7 @@ struct vitals_checker {
     pthread_mutex_t lock; /* protects `witnesses` */
     struct witness witnesses[WITNESSES_MAX];
     uint64_t leader, leader_ms; /* the leader, and since when it has been known */
+    uint64_t doubt_ms;          /* since when this node's clock has been outvoted, or 0 */
 };
 
 void vitals_handle(struct exchange *exchange, const struct service *service) {
@@ -59,8 +63,7 @@ void vitals_handle(struct exchange *exchange, const struct service *service) {
 
 /* --- calls --- */
 
-/* Runs on the peer client's thread. A node of another region that is not ready may have a wrong
- * clock, and does not speak for its region. */
+/* Runs on the peer client's thread. After a 503, the next call to a region goes to another node. */
 static void call_done(struct peer_call *call) {
     struct witness *witness = call->arg;
     struct vitals_checker *checker = witness->checker;
@@ -74,7 +77,7 @@ static void call_done(struct peer_call *call) {
         witness->failing_ms = witness->called_ms;
     }
     if (call->code == OK && call->response.len == sizeof(uint64_t) &&
-        (call->status == 200 || (call->status == 503 && witness->node != 0))) {
+        (call->status == 200 || call->status == 503)) {
         witness->heard_ms = now_ms;
         witness->ahead_ms = (int64_t)(get_be64(call->response.data) & TIME_MASK) - (int64_t)now_ms;
     }
@@ -83,7 +86,9 @@ static void call_done(struct peer_call *call) {
 }
 
 static void call_if_due(struct witness *witness, uint64_t now_ms) {
-    const uint64_t interval_ms = witness->node != 0 ? NODE_INTERVAL_MS : REGION_INTERVAL_MS;
+    const uint64_t interval_ms = witness->node != 0 || witness->checker->doubt_ms != 0
+                                     ? NODE_INTERVAL_MS
+                                     : REGION_INTERVAL_MS;
     /* A leader that was unreachable may be back, and clients wait for this node to be ready. */
     const bool is_urgent =
         witness->node != 0 && witness->node == witness->checker->leader && witness->failing_ms != 0;
@@ -221,8 +226,10 @@ static uint64_t turn(void *arg) {
     node_status(service->node, &status);
     CHECK(pthread_mutex_lock(&checker->lock) == 0);
     atomic_store(&vitals->misses_leader, misses_leader(checker, &status, now_ms));
-    call_witnesses(checker, &status, now_ms);
     atomic_store(&vitals->clock_offset_ms, compare_clocks(checker, now_ms, &is_outvoted));
+    checker->doubt_ms = !is_outvoted ? 0 : checker->doubt_ms != 0 ? checker->doubt_ms : now_ms;
+    is_outvoted = is_outvoted && now_ms - checker->doubt_ms >= DOUBT_MS;
+    call_witnesses(checker, &status, now_ms);
     CHECK(pthread_mutex_unlock(&checker->lock) == 0);
     atomic_store(&vitals->has_stuck_thread,
                  http_server_stalled_ms(checker->http) >= LIMIT_STUCK_MS ||

@@ -127,7 +127,7 @@ static uint64_t end_pass(struct scrubber *scrubber) {
     return is_small ? REST_MS_MIN : rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX;
 }
 
-static uint64_t turn(void *arg) {
+static uint64_t scrub(void *arg) {
     struct scrubber *scrubber = arg;
     struct engine *engine = scrubber->engine;
     struct err err;
@@ -159,7 +159,7 @@ struct scrubber *scrubber_start(struct engine *engine) {
     if (scrubber != NULL) {
         scrubber->engine = engine;
         buf_init(&scrubber->cursor.key, CURSOR_MAX);
-        ticker_start(&scrubber->ticker, "scrubber", FIRST_REST_MS, turn, scrubber);
+        ticker_start(&scrubber->ticker, "scrubber", FIRST_REST_MS, scrub, scrubber);
     }
     return scrubber;
 }

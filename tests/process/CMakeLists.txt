@@ -56,10 +56,14 @@ list(APPEND SANITIZED_LATE administration audit_ways backup_root_key callers com
     limited_rights lockouts machines overwritten)
 list(APPEND SANITIZED_LATE backup_holes cloud_lag cloud_region cut_off kit_start machines_deployed moving moving_page setup_trust)
 list(APPEND SANITIZED_LATE damaged_stores sick_nodes)
+list(APPEND SANITIZED_LATE account_copies_kept audit every_administration export failover_groups full_disk group_secrets group_status jobs kit_front kms
+    kms_regions login open_id_providers readiness reload run secret_commands sign_in status tags_and_policies)
 list(APPEND SANITIZED_LATE any_node health replication versions)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
 # checks, waiting watchers, the tests' helpers, and failover groups.
-set(WITH_THREADS any_node feed harness kit_front reload status failover_groups group_automatic group_home group_majority group_pipeline)
+# The longer ones do so in the tier all.
+set(WITH_THREADS any_node feed harness group_automatic group_majority group_pipeline reload)
+set(WITH_THREADS_LATE damaged_stores failover_groups group_home kit_front sick_nodes status)
 
 # The Debian packages that a file needs besides the common ones.
 set(COMMON_PACKAGES python3-boto3 awscli libfaketime openssl)
@@ -145,6 +149,8 @@ foreach(source ${PROCESS_SOURCES})
   endif()
   if(what IN_LIST WITH_THREADS)
     list(APPEND more TSAN full)
+  elseif(what IN_LIST WITH_THREADS_LATE)
+    list(APPEND more TSAN all)
   endif()
 
   set(cost ${COST_OF_MOST})

@@ -3,7 +3,6 @@ import base64
 import contextlib
 import hashlib
 import http.server
-import os
 import pathlib
 import re
 import subprocess
@@ -19,7 +18,6 @@ import pytest
 from backups import backup
 from cluster import BINARY, Cluster, eventually
 from databases import free_port
-from machine import lacks
 from settings import edit
 from test_backup_targets import ACCESS_DENIED, UNAVAILABLE, Refused, Target, refused, with_mounts
 from sickness import frozen, own_file_system

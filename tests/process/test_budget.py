@@ -33,8 +33,8 @@ class Counted(Cluster):
     def command(self, node):
         return ["env", "LD_BIND_NOW=1",  # else the server runs itself again, without valgrind
                 "valgrind", "--tool=callgrind", "--quiet", "--instr-atstart=no", "--compress-strings=no", "--compress-pos=no",
-                # The leader's periodic scan of all secrets (api/status/census.h) belongs to no request, so it is not counted.
-                "--toggle-collect=view_each_name", "--collect-atstart=yes",
+                # The periodic scans of all secrets and of the store, and the probes of an idle node, belong to no request.
+                *(f"--toggle-collect={name}" for name in ("view_each_name", "scrub", "node_health_tick")), "--collect-atstart=yes",
                 f"--callgrind-out-file={self.folder}/profile", f"--vgdb-prefix={self.folder}/vgdb", *super().command(node)]
 
     def load(self, what, folder, connections=1):

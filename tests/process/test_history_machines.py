@@ -217,13 +217,14 @@ def clocked(election_ms):
 
 
 def test_clocks_jump():
-    """Nothing happens but that timestamps are other ones: the same leader in the same term, to the end."""
+    """The leader changes only if the other nodes have outvoted its clock."""
     with clocked(CLOCK_ELECTION_MS) as cluster:
         before = eventually(lambda: term_and_leader(cluster), what="one leader")
         history = History()
         nemesis = Jumps(cluster, history, trouble=False)
         run(cluster, nemesis, history, SECONDS, ClockClient)
-        assert eventually(lambda: term_and_leader(cluster), what="one leader") == before
+        after = eventually(lambda: term_and_leader(cluster), what="one leader")
+        assert after == before or any("event=clock.outvoted" in cluster.log_path(node).read_text() for node in cluster.nodes_of())
         print(f"{nemesis.jumps} jumps in term {before[0]}")
         timestamps_are_the_clock(cluster)
 

@@ -12,11 +12,12 @@ from history import OK, UNKNOWN, NO_SECRET, History, Operation, Violation
 from machine import lacks
 from nemesis import Nemesis, endure, seconds
 from netns import Network, NetworkCluster
+from seed import IS_LONG
 from stories import Story, Teller, Visitor, World, judge, judge_story, settle
 
 pytestmark = pytest.mark.never_repeated("a history checker")
 
-SECONDS = seconds(60)
+SECONDS = seconds(60 if IS_LONG else 30)
 REGIONS = HOME, AWAY, OTHER = "us-east-1", "us-west-2", "eu-west-1"
 TELLERS, VISITORS = 4, 6
 

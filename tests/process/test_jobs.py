@@ -149,7 +149,8 @@ def test_a_window_ends_and_old_versions_go(regions):
 def test_one_wrong_clock_removes_nothing(three):
     """The region's time is that of a majority, whatever the leader believes and however it came to it."""
     cluster, clocks = three
-    wrong, healthy = cluster.nodes_of()[:2]
+    wrong, healthy, third = cluster.nodes_of()
+    clocks[third].move(-20 * 60)  # two nodes that agree would outvote the wrong one, and it would not lead
     client = cluster.client(EAST, via=healthy, retries=5)
 
     def lead():

@@ -302,12 +302,13 @@ def test_the_loss_of_a_region_changes_no_decision_of_its_keys(site):
     site.secret("app/outliving", KmsKeyId=alias)
     site.kms[EAST].create_alias(AliasName="alias/second", TargetKeyId=keys[EAST])
     site.kms[EAST].tag_resource(KeyId=keys[EAST], Tags=[{"TagKey": "team", "TagValue": "red"}])
+    by_alias = {"ForAnyValue:StringEquals": {"kms:ResourceAliases": "alias/second"}}
     welcome = {"by its policy": site.user(confined, everywhere), "by a grant": site.user(confined, elsewhere),
                "only for that region": site.user(allow(["secretsmanager:*", "kms:*"], Condition=only_in(EAST)))}
     refused = {"by the key's policy": site.user(confined, everywhere), "by a Deny": site.user(confined, everywhere, deny("kms:*", keys[EAST])),
                "for lack of an Allow": site.user(confined, elsewhere),
                "by a tag": site.user(confined, everywhere, deny("kms:*", Condition={"StringEquals": {"aws:ResourceTag/team": "red"}})),
-               "by an alias": site.user(confined, everywhere, deny("kms:*", Condition={"ForAnyValue:StringEquals": {"kms:ResourceAliases": "alias/second"}}))}
+               "by an alias": site.user(confined, everywhere, deny("kms:*", Condition=by_alias))}
     site.kms[EAST].create_grant(KeyId=keys[EAST], GranteePrincipal=welcome["by a grant"].arn, Operations=["Decrypt"])
     site.kms[EAST].put_key_policy(KeyId=keys[EAST], PolicyName="default", Policy=site.key_policy([refused["by the key's policy"]]))
 

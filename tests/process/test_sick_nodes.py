@@ -192,6 +192,16 @@ def test_a_node_with_a_wrong_clock_is_not_ready_and_does_not_lead(minutes):
         cluster.wait_ready(sick)
 
 
+def test_clocks_that_jump_together_outvote_nobody():
+    with Cluster() as cluster:
+        clock = Clock(cluster.folder)
+        cluster.start(env=clock.environment()).wait_idle()
+        time.sleep(1)
+        clock.move(3600)
+        time.sleep(3)
+        assert not any("clock.outvoted" in cluster.tail(region) or cluster.why_not_ready(region) for region in cluster.regions)
+
+
 def test_a_group_leaves_a_region_of_one_node_whose_clock_is_wrong():
     with Cluster() as cluster:
         clock = Clock(cluster.folder)
@@ -218,6 +228,8 @@ def test_a_group_goes_on_when_the_syncs_of_its_primary_hang(nodes):
 def test_a_paused_node_does_not_hold_up_replication():
     """The calls of the other region go to one node, which is paused in one of the rounds."""
     with groups.deployment((EAST, WEST), nodes=3) as cluster:
+        def read(node, name):
+            return wire.call(cluster, "GetSecretValue", {"SecretId": name}, region=node).json.get("SecretString")
         client = cluster.client(EAST)
         client.create_secret(Name="plain", SecretString="0", AddReplicaRegions=[{"Region": WEST}])
         client.create_secret(Name="app/db", SecretString="0")
@@ -229,6 +241,6 @@ def test_a_paused_node_does_not_hold_up_replication():
             for name in ("plain", "app/db"):
                 client.put_secret_value(SecretId=name, SecretString=paused)
             for name in ("plain", "app/db"):
-                eventually(lambda: wire.call(cluster, "GetSecretValue", {"SecretId": name}, region=reader).json.get("SecretString") == paused, what=name)
+                eventually(lambda: read(reader, name) == paused, what=name)
                 assert_duration(time.monotonic() - began, 3, f"the replication of {name} while {paused} is paused")
             cluster.resume(paused)

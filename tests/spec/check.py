@@ -143,7 +143,7 @@ def tell(model, options, compiler):
 def check_configuration(what, compiler):
     options = CONFIGURATIONS[what]
     with tempfile.TemporaryDirectory() as name:
-        said = search(pathlib.Path(name), model_of(what), compiler, options, "-O1", "-DCOLLAPSE")
+        said = search(pathlib.Path(name), model_of(what), compiler, options, "-O1")
     print(said)
     if errors(said) == 0 and is_complete(said):
         return 0

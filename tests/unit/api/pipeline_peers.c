@@ -350,6 +350,22 @@ static void test_replicate_for_is_guarded(void **state) {
     }
 }
 
+static void test_replicate_follows_a_new_leader(void **state) {
+    replicate();
+    fake.leader = OTHER;
+    told_now(OK, OTHER);
+    look();
+    assert_false(atomic_load(&fake.pending_call->is_cancelled));
+    fake.leader = THIRD;
+    look();
+    assert_true(atomic_load(&fake.pending_call->is_cancelled));
+    back_now(ERR_REGION_UNREACHABLE, false, 0, "");
+    told_now(OK, THIRD);
+    assert_int_equal(fake.pending_call->node, THIRD);
+    back_now(OK, false, 200, "verdicts");
+    assert_int_equal(exchange.status, 200);
+}
+
 static void test_replicate_late(void **state) {
     for (int i = 0; i < 2; i++) {
         (void)leader(state);
@@ -361,7 +377,8 @@ static void test_replicate_late(void **state) {
         (void)follower(state);
         replicate();
         told_now(OK, OTHER);
-        deadline();
+        now_ms += LIMIT_REQUEST_MS;
+        look();
         assert_int_equal(exchange.status, 503);
         back_now(OK, false, 200, "verdicts");
         (void)teardown(state);
@@ -430,6 +447,7 @@ int main(void) {
         FOLLOWING(test_replicate_goes_to_the_leader),
         LEADING(test_replicate_for_a_region),
         LEADING(test_replicate_for_is_guarded),
+        FOLLOWING(test_replicate_follows_a_new_leader),
         LEADING(test_replicate_late),
         LEADING(test_log_says_whose_it_is),
     };

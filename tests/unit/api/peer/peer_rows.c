@@ -186,7 +186,7 @@ static const struct expected {
     {"POST", "/v1/keys/check", true, false, false},
     {"POST", "/v1/keys/copies", true, false, false},
     /* Any peer learns the time, and whether this node is ready. */
-    {"POST", "/v1/vitals", true, true, true},
+    {"POST", "/v1/vitals", true, true, false},
     /* A member learns this region's opinion about the primaries of their automatic groups. */
     {"POST", "/v1/groups/probe", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */

@@ -207,6 +207,14 @@ static void add_voters(size_t n, size_t n_silent) {
     }
 }
 
+static void assert_says(const char *text) {
+    char out[8192];
+
+    if (strstr(judged(out, sizeof(out)), text) == NULL) {
+        fail_msg("\"%s\" is not in: %s", text, out);
+    }
+}
+
 static void test_failures_of_nodes(void **state) {
     struct overview_node_checks *const checks = &region.nodes[0].checks;
 
@@ -216,6 +224,14 @@ static void test_failures_of_nodes(void **state) {
     FINDS("", checks->disk_reserve = 16);
     FINDS("disk_low", checks->disk_reserve = 17);
     FINDS("store_errors", checks->store_errors = 1);
+    FINDS("node_stuck", SAY(checks->not_ready, "stuck"),
+          checks->is_stuck = checks->is_disk_slow = true);
+    FINDS("disk_slow", checks->is_disk_slow = true);
+    FINDS("store_damaged", SAY(checks->not_ready, "damaged"),
+          checks->is_damaged = region.nodes[0].is_outdated = true);
+    FINDS("clock_off", SAY(checks->not_ready, "clock"), checks->has_wrong_clock = true,
+          checks->clock_behind_ms = 20 * 60 * 1000 - 1);
+    assert_says("20 minutes behind the other nodes. The node is not ready.");
     FINDS("certificate_refused", SAY(checks->refused_certificates, "api"));
     FINDS("reload_refused", checks->is_reload_refused = true);
     FINDS("audit_sink_failing", SAY(checks->failing_sinks, "http"));
@@ -451,14 +467,6 @@ static void add_group(void) {
 static void lose(struct overview_region *lost) {
     lost->answers = false;
     lost->n_groups = 0;
-}
-
-static void assert_says(const char *text) {
-    char out[8192];
-
-    if (strstr(judged(out, sizeof(out)), text) == NULL) {
-        fail_msg("\"%s\" is not in: %s", text, out);
-    }
 }
 
 static void test_members_of_failover_groups(void **state) {
