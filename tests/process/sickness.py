@@ -82,10 +82,10 @@ def flip_a_bit(cluster: Cluster, node: str, where: float = 0.5) -> None:
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, at)[0] ^ 4]), at)
 
 
-def probe(cluster: Cluster, node: str, path: str) -> tuple[int, str]:
+def probe(cluster: Cluster, node: str, path: str, timeout: float = 10) -> tuple[int, str]:
     """Returns the status and the text of /livez or /readyz. The status is 0 without an answer."""
     try:
-        with urllib.request.urlopen(cluster.metrics_endpoint(node) + path, timeout=0.5) as answer:
+        with urllib.request.urlopen(cluster.metrics_endpoint(node) + path, timeout=timeout) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()

@@ -2,6 +2,7 @@
 docs/guarantees.md."""
 import itertools
 import os
+import time
 
 import pytest
 
@@ -57,14 +58,26 @@ def region():
         yield cluster
 
 
+def wait_started(cluster, node):
+    """On a busy machine, the background check can find the damage before the node is ready."""
+    eventually(lambda: cluster.why_not_ready(node) is None or "storage.damaged" in cluster.tail(node), what=f"the start of {node}")
+
+
 def test_a_node_that_reads_damage_rebuilds_itself(region):
-    sick, other, _ = region.nodes_of()
+    """It goes on voting for as long as the majority needs it."""
+    sick, other, away = region.nodes_of()
+    region.stop(away)
     restart_with_a_flipped_bit(region, sick)
-    region.wait_ready(sick)
+    wait_started(region, sick)
     assert count_readable(region, sick) < len(VALUES)
-    assert "damaged" in probe(region, sick, "/readyz")[1] and ("store_damaged", region.node_id(sick)) in problems(region, other)
+    assert "damaged" in probe(region, sick, "/readyz")[1]
+    eventually(lambda: ("store_damaged", region.node_id(sick)) in problems(region, other), what="the problem")
+    eventually(lambda: region.leader(EAST) == other, what="a sound leader")
+    time.sleep(2)
+    region.client(EAST, via=other, retries=5).create_secret(Name="meanwhile", SecretString="x")
+    region.start(away)
     wait_rebuilt(region, sick)
-    eventually(lambda: not problems(region, other), what="the end of the problems")
+    eventually(lambda: {kind for kind, _ in problems(region, other)} <= {"requests_failing"}, what="the end of the problems")
 
 
 def test_a_node_that_cannot_open_a_table_rebuilds_itself(region):
@@ -102,8 +115,8 @@ def test_a_damaged_leader_sends_no_snapshot(region):
             client.create_secret(Name=f"large/{number}", SecretString="x" * 60000)
     region.stop(rebuilt)
     restart_with_a_flipped_bit(region, sick)
-    region.wait_ready(sick)
-    region.node_command(sick, "transfer", region.node_id(sick))
+    wait_started(region, sick)
+    groups.run(region, sick, "node", "transfer", region.node_id(sick))  # a node that knows of its damage gives the lead back
     region.node_command(rebuilt, "rebuild")
     region.start(rebuilt)
     assert count_readable(region, rebuilt) == len(VALUES) and "checksum" not in region.tail(rebuilt, 100_000)

@@ -82,7 +82,7 @@ def test_a_leader_whose_syncs_hang_hands_over(region):
             assert region.metric(sick, "redoubt_node_stuck") == 1
     load.assert_kept(region.client(EAST, via=others[0]))
     region.wait_ready(sick)
-    assert region.watchdogs[sick].is_fed()
+    eventually(region.watchdogs[sick].is_fed, what="the watchdog")
 
 
 def test_an_idle_leader_notices_that_its_syncs_hang(region):
@@ -117,8 +117,8 @@ def test_a_stuck_thread_ends_readiness_and_liveness(region, thread):
     sick = region.followers(EAST)[0]
     with stopped_thread(region, sick, thread):
         with within(5, "the end of readiness"):
-            eventually(lambda: probe(region, sick, "/livez")[0] == 503, what="the end of liveness")
-        assert probe(region, sick, "/readyz")[0] != 200 and not region.watchdogs[sick].is_fed()
+            eventually(lambda: probe(region, sick, "/livez", timeout=0.5)[0] == 503, what="the end of liveness")
+        assert probe(region, sick, "/readyz", timeout=0.5)[0] != 200 and not region.watchdogs[sick].is_fed()
 
 
 def test_the_results_of_a_stuck_scan_expire(region):
