@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-/* As it looks from here: no connection comes, or one is silent. */
+/* To the caller, a lost transfer looks like a connection that never opens or stays silent. */
 static void transfer_lose(struct peer_client *client, struct transfer *transfer, bool is_cut) {
     const size_t n = transfer->turn.n > 0 ? transfer->turn.n : 1;
     const uint64_t wait_ms = !transfer->is_begun ? n * LIMIT_PEER_CONNECT_MS
@@ -15,7 +15,7 @@ static void transfer_lose(struct peer_client *client, struct transfer *transfer,
     transfer_keep(client, transfer, HOLD_LOST, wait_ms);
 }
 
-/* Its request leaves: at once where nothing is wrong. */
+/* Sends the request, at once if the link has no fault. */
 void transfer_depart(struct peer_client *client, struct transfer *transfer) {
     const struct link link = transfer_link(transfer);
     unsigned wait_ms = link_faults_wait_ms(client->faults);
@@ -29,7 +29,7 @@ void transfer_depart(struct peer_client *client, struct transfer *transfer) {
     }
 }
 
-/* Curl is done with it. True: the caller is not to hear of it yet. */
+/* Runs when curl has finished. Returns true if a fault keeps the result from the caller. */
 bool transfer_meets_fault(struct peer_client *client, struct transfer *transfer, CURLcode result) {
     const struct link link = transfer_link(transfer);
 
@@ -50,12 +50,12 @@ bool transfer_meets_fault(struct peer_client *client, struct transfer *transfer,
     return true;
 }
 
-/* Its time as a held one is over, or the faults have changed. */
+/* Runs when a transfer's hold has expired, or the faults have changed. */
 static void transfer_release(struct peer_client *client, struct transfer *transfer) {
     const struct link link = transfer_link(transfer);
     const bool is_due = world_mono_ms(world_system()) >= transfer->hold_until_ms;
     const enum transfer_hold hold = transfer->hold;
-    /* Where the link is healthy again, what was lost in it does not hold its caller up. */
+    /* A lost transfer fails at once when its link is healthy again. */
     const bool is_over =
         is_due || hold == HOLD_UNTOLD ||
         (hold == HOLD_LOST && !link_fault_is_lossy(&link.to) && !link_fault_is_lossy(&link.from));
@@ -79,7 +79,7 @@ static void transfer_release(struct peer_client *client, struct transfer *transf
     }
 }
 
-/* The last one takes the place of one that is taken off, and what is enlisted again goes behind. */
+/* The last transfer takes the place of a removed one, and a restarted one goes to the end. */
 void transfers_meet_faults(struct peer_client *client) {
     unsigned number = link_faults_version(client->faults);
     bool is_changed = number != client->table_number;

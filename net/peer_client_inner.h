@@ -45,8 +45,8 @@ struct peer_client {
     size_t n_idle;
     struct transfer *active[LIMIT_PEER_CALLS];
     size_t n_active;
-    size_t n_held;         /* of the active ones, those that curl does not have */
-    unsigned table_number; /* of the faults that all of them have met */
+    size_t n_held;         /* the active transfers that curl does not have */
+    unsigned table_number; /* the version of the faults that all transfers have met */
 };
 
 /* peer_client.c */
