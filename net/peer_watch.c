@@ -32,7 +32,8 @@ static bool is_unused(const struct watched_region *region) {
            region->probes[OTHER] == NULL;
 }
 
-/* With `may_add`, takes an unused entry for a new name. */
+/* Returns the entry of the region `name`, or NULL. If there is none and `may_add` is set, the entry
+ * that has been unused for longest is given to that region. */
 static struct watched_region *find_region(struct peer_watch *watch, const char *name,
                                           bool may_add) {
     struct watched_region *oldest = NULL;

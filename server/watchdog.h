@@ -8,7 +8,8 @@
 /* Does nothing unless systemd has enabled the watchdog for this process. */
 void watchdog_start(void);
 void watchdog_stop(void);
-/* Borrows the service until the next call. While it is NULL, the process counts as alive. */
+/* Sets the service whose threads are checked. It must stay valid until the next call. With NULL, as
+ * during a start or a rebuild, the watchdog is fed without a check. */
 void watchdog_watch(const struct service *service);
 
 #endif

@@ -26,7 +26,7 @@ MUSTCHECK enum errc key_copies_of_own_keys(const struct view *view, const char *
 MUSTCHECK enum errc view_key_copies(const struct view *view, const char *region,
                                     Redoubt__KeyCopies **ret);
 void key_copies_release(Redoubt__KeyCopies **copies);
-/* Replaces the copies of copies->region. `copies` must be valid. */
+/* Replaces all that is stored about the keys of copies->region. Call key_copies_are_valid first. */
 void txn_put_key_copies(struct txn *txn, const Redoubt__KeyCopies *copies);
 
 #endif

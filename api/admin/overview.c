@@ -196,7 +196,8 @@ static void ask_nodes(struct gathering *gathering) {
     for (size_t i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
 
-        /* A node whose Raft thread is stuck is not `is_live`, but it can still say why. */
+        /* Members that miss heartbeats are asked too. If only their Raft thread is stuck, their
+         * HTTP threads can still report that. */
         if (!member->is_self) {
             ask(gathering, NULL, member->id, &op_admin_read_node_status);
         }

@@ -26,7 +26,7 @@ struct key_copy_sender {
     bool is_too_large;
 };
 
-/* Borrows `service`. `sender` must not move. */
+/* Starts the thread. It keeps both pointers until `ticker` is joined. */
 void key_copy_sender_start(struct key_copy_sender *sender, const struct service *service);
 
 #endif

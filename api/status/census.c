@@ -24,7 +24,8 @@ enum {
     ROUND_REST = 200,     /* pause for 200 times a scan's duration, to use 0.5% of a core */
     CHEAP_MS = 100,       /* after a scan faster than this, a refresh may start at once */
     REFRESH_REST = 20,    /* after a slower scan, a refresh waits 20 times its duration */
-    /* A tick may take this long, plus a multiple of the last scan, before its results expire. */
+    /* The results expire if no tick begins for STALE_MS plus STALE_SCANS times the duration of the
+     * last scan, because the census thread is then probably stuck. */
     STALE_MS = 15 * 1000,
     STALE_SCANS = 10,
     POLL_MS = 5,

@@ -227,7 +227,7 @@ static void judge_node_checks(struct judge *judge, const struct overview_node *n
 
 static void judge_vitals(struct judge *judge, const struct overview_node *node) {
     const struct overview_node_checks *checks = &node->checks;
-    const int64_t off_ms = checks->clock_ahead_ms | checks->clock_behind_ms;
+    const int64_t off_ms = checks->clock_ahead_ms + checks->clock_behind_ms; /* one of them is 0 */
 
     if (checks->is_stuck) {
         REPORT(judge, PROBLEM_NODE_STUCK, "The node is stuck: %s.", checks->not_ready);

@@ -9,7 +9,7 @@
 
 struct vitals_checker;
 
-/* Borrows both arguments. Returns owned, or NULL if memory runs out. */
+/* Starts the thread. Both arguments must outlive it. Returns NULL if memory runs out. */
 struct vitals_checker *vitals_start(struct service *service, const struct http_server *http);
 /* Waits for the thread. This and the next function accept NULL. */
 void vitals_stop(struct vitals_checker *checker);

@@ -68,7 +68,8 @@ void node_set_unfit(struct node *node, bool is_unfit) {
 
 /* ---- the disk ---- */
 
-/* A write would end the process of a store that has failed, although it can still be read. */
+/* Returns true if the log may be synced as a test. A failed write ends the process, so a store that
+ * is full or faulty is not tested, and can go on serving reads. */
 static bool takes_probes(const struct node *node) {
     struct engine_metrics store;
 
@@ -100,7 +101,8 @@ static void sample_done(struct proposal *proposal) {
     proposal_free(proposal);
 }
 
-/* The command sets the level that the region already has, so it changes nothing in any release. */
+/* Proposes a log entry whose only purpose is to be timed by core_disk.c. The command sets the
+ * region's feature level to its current value, which every release applies without effect. */
 static void propose_sample(struct node *node) {
     Redoubt__SetLevel command = REDOUBT__SET_LEVEL__INIT;
 
@@ -180,8 +182,9 @@ static bool can_be_spared(struct node *node) {
     return others > voters / 2 && sound > 0;
 }
 
-/* A damaged node that the majority needs goes on voting. Checksums keep it from giving wrong
- * answers. A leader first hands over (node_members.c), so that no write is interrupted. */
+/* Takes a node with a damaged store out of Raft, so that the server rebuilds it. The node stays if
+ * the region would lose its quorum without it. That is safe, because a read of a damaged block
+ * fails its checksum. A leader first transfers its leadership (node_members.c). */
 static void check_damage(struct node *node) {
     struct node_health *health = &node->health;
 

@@ -36,8 +36,9 @@ MUSTCHECK enum errc join_region(const struct local_node *node, const struct join
  * known members are tried. `moved_cb` receives the new path of the old store. */
 MUSTCHECK enum errc join_again(const struct local_node *node, const char *address,
                                void (*moved_cb)(const char *path), struct err *err);
-/* Asks the region to take this member back as a learner, and leaves the store alone. That succeeds
- * only if the other nodes have a leader. The store must never be used again afterwards. */
+/* Asks the region's leader to remove this node and add it again as a non-voting learner. It does
+ * not touch the local store. After a success, the caller must replace that store before it starts
+ * Raft. */
 MUSTCHECK enum errc join_as_learner(const struct local_node *node, struct err *err);
 
 #endif

@@ -84,7 +84,7 @@ char *text_dup(const char *text);
 void text_set(char **field, const char *text);
 /* Frees a repeated string field and leaves it empty. */
 void texts_free(char ***texts, size_t *n);
-/* Two that are absent are equal. Pure. */
+/* Returns true if both fields have the same bytes. An absent field equals an empty one. */
 bool bytes_are_equal(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b);
 /* Replace an owned bytes field by a copy. */
 void bytes_set(ProtobufCBinaryData *field, const ProtobufCBinaryData *bytes);

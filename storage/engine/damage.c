@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #define DAMAGE_FILE "DAMAGED"
-/* The file begins with one of these words. The rest is the error, for people to read. */
+/* DAMAGE_FILE holds one line, "WORD: error message". The program reads only the word. */
 static const char *const words[] = {[DAMAGE_FOUND] = "damaged", [DAMAGE_FATAL] = "fatal"};
 
 static _Atomic(damage_fn *) handler;

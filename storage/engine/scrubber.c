@@ -91,8 +91,9 @@ enum errc engine_verify(struct engine *engine, bool (*goes_on)(void *arg), void 
 
 /* ---- the background check ---- */
 
-/* A sound copy in memory would hide damage on the disk. A block that a request reads after this is
- * verified by that read. Returns false if the store has no table yet. */
+/* Evicts the tables from RocksDB's block cache and the kernel's page cache, so that the check reads
+ * the disk and not an intact copy in memory. A block that a request loads again is verified as it
+ * is loaded. Returns false if the store has no table yet. */
 static bool drop_caches(struct engine *engine) {
     const rocksdb_livefiles_t *tables = rocksdb_livefiles(engine->db);
     const int n = rocksdb_livefiles_count(tables);
