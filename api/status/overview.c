@@ -17,6 +17,8 @@ static const struct json_member node_checks_members[] = {
     {"store_errors", MEMBER_COUNT, AT(store_errors)},
     {"stuck", MEMBER_FLAG, AT(is_stuck)},
     {"store_damaged", MEMBER_FLAG, AT(is_damaged)},
+    {"store_unchecked", MEMBER_FLAG, AT(is_store_unchecked)},
+    {"store_check_failed", MEMBER_FLAG, AT(has_store_check_failed)},
     {"disk_slow", MEMBER_FLAG, AT(is_disk_slow)},
     {"clock_wrong", MEMBER_FLAG, AT(has_wrong_clock)},
     {"clock_ahead_ms", MEMBER_POSITIVE, AT(clock_ahead_ms)},

@@ -31,8 +31,10 @@ struct overview_node_checks {
     uint64_t emergency_target;    /* the intended size of `emergency_bytes` */
     uint64_t store_errors;
     bool is_stuck, is_damaged, is_disk_slow;
-    bool has_wrong_clock;   /* the node is not ready because of its clock */
-    int64_t clock_ahead_ms; /* one of these two is 0 */
+    bool is_store_unchecked;     /* the store is large, and its first check has not ended yet */
+    bool has_store_check_failed; /* the latest background check ended with an error */
+    bool has_wrong_clock;        /* the node is not ready because of its clock */
+    int64_t clock_ahead_ms;      /* one of these two is 0 */
     int64_t clock_behind_ms;
     char refused_certificates[32]; /* comma-separated names */
     bool is_reload_refused;

@@ -16,6 +16,8 @@
 enum { REFRESH_MS = 1200 };
 /* A caller that polls waits less, because its next request gets the results that come later. */
 enum { POLLING_REFRESH_MS = 200 };
+/* The background check has read a store of this size about ten seconds after the node's start. */
+enum { QUICKLY_CHECKED_BYTES = 16 * 1024 * 1024 };
 
 static struct census *census_of(const struct service *service) {
     return service->telemetry != NULL ? service->telemetry->census : NULL;
@@ -52,6 +54,8 @@ void overview_node_checks_read(const struct service *service, const struct node_
     ret->store_errors = store.errors;
     ret->is_stuck = health_stuck_reason(service, status) != NULL;
     ret->is_damaged = status->is_damaged;
+    ret->is_store_unchecked = !store.is_checked && store.table_bytes > QUICKLY_CHECKED_BYTES;
+    ret->has_store_check_failed = store.has_check_failed;
     ret->is_disk_slow = status->is_disk_slow;
     ret->has_wrong_clock = atomic_load(&service->vitals.has_wrong_clock);
     ret->clock_ahead_ms = offset_ms >= LIMIT_CLOCK_OFF_MS ? offset_ms : 0;

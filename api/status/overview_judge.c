@@ -225,6 +225,25 @@ static void judge_node_checks(struct judge *judge, const struct overview_node *n
     }
 }
 
+static void judge_store(struct judge *judge, const struct overview_node_checks *checks) {
+    if (checks->is_damaged) {
+        REPORT(judge, PROBLEM_STORE_DAMAGED, "A table of the node's store is damaged.");
+        ADVISE(judge,
+               judge->region->n_nodes > 1
+                   ? "Check its disk. The node rebuilds itself as soon as the other voters are "
+                     "a majority. Start or add a node if they are not."
+                   : "Check its disk, and restore the region from a backup or from its "
+                     "failover groups. Undamaged secrets can still be read.");
+    } else if (checks->has_store_check_failed) {
+        REPORT(judge, PROBLEM_UNCHECKED, "The node could not check its store for damage.");
+        ADVISE(judge, "Read the event storage.check_failed in the node's log.");
+    } else if (checks->is_store_unchecked) {
+        REPORT(judge, PROBLEM_STORE_UNCHECKED,
+               "The node has not finished the first check of its store since it started.");
+        ADVISE(judge, "Wait. The check reads 4 MiB a second.");
+    }
+}
+
 static void judge_vitals(struct judge *judge, const struct overview_node *node) {
     const struct overview_node_checks *checks = &node->checks;
     const int64_t off_ms = checks->clock_ahead_ms + checks->clock_behind_ms; /* one of them is 0 */
@@ -239,15 +258,7 @@ static void judge_vitals(struct judge *judge, const struct overview_node *node) 
         EXPLAIN(judge, "%s", node->is_leader ? " It is the leader, so all writes are slow." : "");
         ADVISE(judge, "Find what else uses the disk, or replace the disk.");
     }
-    if (checks->is_damaged) {
-        REPORT(judge, PROBLEM_STORE_DAMAGED, "A table of the node's store is damaged.");
-        ADVISE(judge,
-               judge->region->n_nodes > 1
-                   ? "Check its disk. The node rebuilds itself as soon as the other voters are "
-                     "a majority. Start or add a node if they are not."
-                   : "Check its disk, and restore the region from a backup or from its "
-                     "failover groups. Undamaged secrets can still be read.");
-    }
+    judge_store(judge, checks);
     if (off_ms != 0) {
         REPORT(judge, PROBLEM_CLOCK_OFF,
                "The node's clock is %" PRId64 " minutes %s the other nodes.",

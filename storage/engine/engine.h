@@ -52,6 +52,7 @@ struct engine_metrics {
     uint64_t reader_bytes;
     uint64_t errors; /* of flushes and compactions, since it was opened */
     uint64_t views;
+    bool is_checked, has_check_failed; /* see storage/engine/scrubber.h */
 };
 /* Some 20 us, more with many tables. Any thread. */
 void engine_metrics(const struct engine *engine, struct engine_metrics *ret);

@@ -45,6 +45,8 @@ void engine_metrics(const struct engine *engine, struct engine_metrics *ret) {
         .cache_bytes = engine_property(engine, FAMILY_STATE, "rocksdb.block-cache-usage"),
         /* Of the database too, but only the default family counts them. */
         .errors = engine_property(engine, FAMILY_DEFAULT, "rocksdb.background-errors"),
+        .is_checked = atomic_load(&engine->is_checked),
+        .has_check_failed = atomic_load(&engine->has_check_failed),
         /* Of each. */
         .pending_bytes = sum_up(engine, "rocksdb.estimate-pending-compaction-bytes"),
         .level0_files = level0_files(engine),

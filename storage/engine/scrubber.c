@@ -145,11 +145,14 @@ static uint64_t scrub(void *arg) {
         /* A sector that cannot be read is as bad as one with other bytes. */
         err.code = strstr(err.message, strerrordesc_np(EIO)) != NULL ? ERR_CORRUPT : err.code;
         engine_note_damage(engine, DAMAGE_FOUND, &err);
+        atomic_store(&engine->has_check_failed, true);
         return end_pass(scrubber);
     }
     if (scrubber->cursor.family < FAMILY_COUNT) {
         return SLICE_MS;
     }
+    atomic_store(&engine->is_checked, true);
+    atomic_store(&engine->has_check_failed, false);
     metric_set(METRIC_STORE_CHECKED, world_wall_ms(world_system()));
     return end_pass(scrubber);
 }

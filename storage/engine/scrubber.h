@@ -7,7 +7,8 @@
 struct scrubber;
 
 /* Starts a thread that checks a node's store slowly, again and again, and reports what it finds
- * with engine_note_damage. Borrows `engine`. Returns owned, or NULL if memory runs out. */
+ * with engine_note_damage. engine_metrics shows whether a pass has completed, and whether the
+ * latest one has failed. Borrows `engine`. Returns owned, or NULL if memory runs out. */
 struct scrubber *scrubber_start(struct engine *engine);
 /* Waits for the thread, and frees the scrubber. Accepts NULL. */
 void scrubber_stop(struct scrubber *scrubber);

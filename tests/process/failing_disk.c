@@ -1,7 +1,8 @@
 /* A disk that fails on demand, for a process that is started with this library in LD_PRELOAD: while
  * the file that REDOUBT_FAILING_DISK names exists, writes to regular files ("write" in it) or their
- * syncs ("sync") fail with EIO. What goes to standard error is spared, so that the process can say
- * what it thinks of it. */
+ * syncs ("sync") fail with EIO. With "read", reads at an offset fail with EACCES, which is no sign
+ * of damage. What goes to standard error is spared, so that the process can say what it thinks of
+ * it. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -34,7 +35,7 @@ static bool fails(int fd, char what) {
     if (first != what) {
         return false;
     }
-    errno = EIO;
+    errno = what == 'r' ? EACCES : EIO;
     return true;
 }
 
@@ -57,5 +58,6 @@ INSTEAD(ssize_t, 'w', pwrite, (int fd, const void *data, size_t len, off_t at), 
 INSTEAD(ssize_t, 'w', pwrite64, (int fd, const void *data, size_t len, off64_t at),
         (fd, data, len, at))
 INSTEAD(ssize_t, 'w', writev, (int fd, const struct iovec *parts, int n), (fd, parts, n))
+INSTEAD(ssize_t, 'r', pread, (int fd, void *data, size_t len, off_t at), (fd, data, len, at))
 INSTEAD(int, 's', fsync, (int fd), (fd))
 INSTEAD(int, 's', fdatasync, (int fd), (fd))

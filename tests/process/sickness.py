@@ -93,12 +93,12 @@ def probe(cluster: Cluster, node: str, path: str, timeout: float = 10) -> tuple[
         return 0, str(error)
 
 
-def problems(cluster: Cluster, node: str) -> set[tuple[str, Any]]:
-    """Returns the kind and the node id of each problem that `redoubt status` reports at `node`."""
+def problems(cluster: Cluster, node: str, member: str = "problems") -> set[tuple[str, Any]]:
+    """Returns the kind and the node id of each problem that `redoubt status` reports at `node`. `member` can also be "notices"."""
     done = subprocess.run([cluster.binary(node), "status", "--json", "--config", cluster.config(node)], capture_output=True, text=True, timeout=60)
-    found = {(problem["kind"], problem.get("node")) for problem in json.loads(done.stdout)["problems"]}
-    assert (done.returncode != 0) == bool(found), done
-    return found
+    report = json.loads(done.stdout)
+    assert (done.returncode != 0) == bool(report["problems"]), done
+    return {(problem["kind"], problem.get("node")) for problem in report[member]}
 
 
 class Watchdog:

@@ -13,6 +13,7 @@ from groups import EAST, WEST
 from runbook import assert_same_on, status, wait_voter
 from settings import edit
 from sickness import flip_a_bit, probe, problems
+from test_sick_disk import on_failing_disk
 
 pytestmark = pytest.mark.never_repeated("a check for lost data")
 
@@ -137,3 +138,22 @@ def test_a_region_of_one_node_keeps_its_store_and_lets_its_group_fail_over():
         eventually(lambda: "damaged" in probe(cluster, EAST, "/readyz")[1], what="the memory of the damage")
         assert ("store_damaged", cluster.node_id(EAST)) in problems(cluster, WEST)
         assert [path.name for path in cluster.node_data(EAST).glob("store*")] == ["store"]
+
+
+def test_status_says_when_a_store_is_not_checked():
+    with Cluster([EAST]) as cluster:
+        client, node = cluster.start().client(EAST), cluster.node_id(EAST)
+        for i in range(350):
+            client.create_secret(Name=f"large/{i}", SecretBinary=os.urandom(60_000))
+        cluster.stop(EAST)
+        cluster.start(EAST)
+        assert ("store_unchecked", node) in problems(cluster, EAST, "notices")
+        eventually(lambda: cluster.metric(EAST, "redoubt_store_checked_timestamp_seconds"), every=0.5, what="the end of the check")
+        assert ("store_unchecked", node) not in problems(cluster, EAST, "notices")
+        cluster.stop(EAST)
+        environment, trigger = on_failing_disk(cluster)
+        cluster.start(EAST, env=environment)
+        trigger.write_text("read")
+        eventually(lambda: "storage.check_failed" in cluster.log_path(EAST).read_text(), every=0.5, what="a failed check")
+        trigger.unlink()
+        eventually(lambda: problems(cluster, EAST) & {("unchecked", node), ("store_damaged", node)} == {("unchecked", node)}, what="the problem")

@@ -227,7 +227,9 @@ static void test_failures_of_nodes(void **state) {
     FINDS("node_stuck", SAY(checks->not_ready, "stuck"),
           checks->is_stuck = checks->is_disk_slow = true);
     FINDS("disk_slow", checks->is_disk_slow = true);
-    FINDS("store_damaged", SAY(checks->not_ready, "damaged"),
+    FINDS("(store_unchecked)", checks->is_store_unchecked = true);
+    FINDS("unchecked", checks->has_store_check_failed = checks->is_store_unchecked = true);
+    FINDS("store_damaged", SAY(checks->not_ready, "damaged"), checks->has_store_check_failed = true,
           checks->is_damaged = region.nodes[0].is_outdated = true);
     FINDS("clock_off", SAY(checks->not_ready, "clock"), checks->has_wrong_clock = true,
           checks->clock_behind_ms = 20 * 60 * 1000 - 1);
