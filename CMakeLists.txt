@@ -40,7 +40,7 @@ find_library(TCMALLOC_LIBRARY tcmalloc_minimal REQUIRED)
 
 add_compile_definitions(_GNU_SOURCE REDOUBT_VERSION="${PROJECT_VERSION}")
 # Nothing replaces our functions when the program is loaded, and libraries are bound then: calls need no detour.
-add_compile_options(-fno-semantic-interposition -fno-plt)
+add_compile_options(-fno-semantic-interposition -fno-plt -pipe)
 if(REDOUBT_SANITIZE)
   add_compile_options(-fsanitize=${REDOUBT_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${REDOUBT_SANITIZE})

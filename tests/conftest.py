@@ -20,6 +20,8 @@ notes = []  # the lines for tests/run
 
 # With the default threshold, the collector spends a fifth of a test's processor time on botocore's models.
 gc.set_threshold(50_000)
+# Debian's AWS CLI brings the optional module awscrt, which takes a fifth of a second to load. Without it, botocore signs in Python.
+sys.modules.setdefault("awscrt", None)
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -23,7 +23,7 @@ import reference
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 
-from seed import SEED  # noqa: E402
+from seed import IS_LONG, SEED  # noqa: E402
 
 
 def against_reference(seed):
@@ -99,7 +99,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--judge", required=True, metavar="PROGRAM", help="with its arguments, if it has any")
     parser.add_argument("--seed", type=int, default=SEED)
-    parser.add_argument("--count", type=int, default=10_000)
+    parser.add_argument("--count", type=int, default=40_000 if IS_LONG else 10_000)
     parser.add_argument("--properties", action="store_true", help="check what must be so whatever the rules' details")
     options = parser.parse_args()
     print(f"seed {options.seed}", flush=True)

@@ -162,7 +162,7 @@ foreach(source ${PROCESS_SOURCES})
   elseif(what MATCHES "^(packages|portable)$") # these share a build that compiles the program three times
     list(APPEND more TIMEOUT 5400)
   elseif(what MATCHES "^(tools_go|tools_rust|upgrade|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
-    list(APPEND more TIMEOUT 2400)
+    list(APPEND more TIMEOUT 3600)
   endif()
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}
                PACKAGES ${COMMON_PACKAGES} ${PACKAGES_${what}} ENVIRONMENT ${ENVIRONMENT})

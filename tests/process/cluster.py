@@ -37,6 +37,7 @@ PORT_STEP = 10
 MAKING_CLIENTS = threading.Lock()
 WAIT_SECONDS = 30.0
 POLL_SECONDS_MAX = 0.25
+BIND_NOW = {"LD_BIND_NOW": "redoubt"}  # without it, a server loads its libraries twice (server/main.c)
 START_SECONDS = 60  # a sanitizer build on a busy machine
 # Blocks of ports, so far apart that no two have a port in common. Below the ephemeral range, so that no client socket takes one.
 BLOCKS = [start + 100 * i for start in range(10000, 30000, 4000) for i in range(10)]
@@ -75,14 +76,16 @@ def release_ports(base):
 
 def eventually(check, seconds=WAIT_SECONDS, every=0.02, what="condition"):
     """Calls check() until it returns something true; returns that. Fails after `seconds` with the last value. A wait that is shorter than the
-    default is a time limit (timing.py)."""
+    default is a time limit (timing.py). Any other wait fails only by a check that began after the deadline, because on a busy machine a single
+    check can last for the whole wait."""
     began = time.monotonic()
     deadline = began + seconds
     while True:
+        checked = time.monotonic()
         value = check()
         if value:
             return value
-        if time.monotonic() > deadline:
+        if (checked if seconds >= WAIT_SECONDS else time.monotonic()) > deadline:
             message = f"{what} did not come true within {seconds} s (last: {value!r})"
             if seconds >= WAIT_SECONDS:
                 raise AssertionError(message)
@@ -259,7 +262,7 @@ class Cluster:
             with open(self.log_path(node), "ab") as log:
                 self.processes[node] = subprocess.Popen(
                     self.command(node),
-                    stdout=log, stderr=log, env={**os.environ, **(env or {})}, preexec_fn=limit if files else None)
+                    stdout=log, stderr=log, env={**BIND_NOW, **os.environ, **(env or {})}, preexec_fn=limit if files else None)
         if wait:
             for name in names or self.regions:
                 self.wait_ready(name)

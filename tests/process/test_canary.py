@@ -14,6 +14,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 import uuid
+from unittest import mock
 
 import pytest
 from botocore.auth import SigV4Auth
@@ -24,7 +25,7 @@ from botocore.exceptions import BotoCoreError
 import databases
 import test_run
 from backups import backup, burn, configure, make_recovery_key, wait_safe
-from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_in_sync
+from cluster import ACCOUNT, BINARY, BIND_NOW, Cluster, eventually, wait_in_sync
 from functions import Functions
 from runbook import join, new_token, region
 from wire import FORM_TYPE, Signer, form, send
@@ -33,6 +34,13 @@ pytestmark = pytest.mark.never_repeated("a check of access")
 
 EAST, REPLICAS = "us-east-1", ["us-west-2", "eu-west-1"]
 LOG_ENTRIES = 16  # the fewest; a group of one keeps none behind a snapshot
+
+
+@pytest.fixture(scope="module", autouse=True)
+def plain_start():
+    """Lazy binding leaves copies of secrets on the stack. The server must avoid it without the help of the tests."""
+    with mock.patch.dict(BIND_NOW, clear=True):
+        yield
 
 
 def forms(text):

@@ -15,7 +15,7 @@ import pytest
 
 from cluster import REGIONS, START_SECONDS, eventually
 from dev import Dev
-from seed import SEED
+from seed import IS_LONG, SEED
 from worker import Worker
 
 pytestmark = pytest.mark.never_repeated("a history checker")
@@ -111,7 +111,7 @@ class Writer(DevWorker):
             number = self.acked[name] + 1
             self.region.call("put_secret_value", SecretId=name, SecretString=str(number), ClientRequestToken=str(uuid.uuid4()))
         self.acked[name] = number
-        time.sleep(0.02)  # leaves something of two cores to the others
+        time.sleep(0.02 if IS_LONG else 0.2)  # the writers must leave processor time for the main job
         assert self.region.value(name) == str(number), "a read after an acknowledged write does not show it"
 
 
@@ -244,6 +244,14 @@ def check_writer(writer, regions):
             assert region.value(name) == str(number), f"{name} in {region.name}: {region.value(name)}, acknowledged {number}"
 
 
+def count_writes(writers):
+    return sum(number + 1 for writer in writers for number in list(writer.acked.values()))
+
+
+def count_kills(killers):
+    return sum(len(killer.killed) for killer in killers)
+
+
 def test_the_main_job_while_nodes_die(dev):
     print(f"seed {SEED}, {KILL_SECONDS} s")
     rng = random.Random(SEED)
@@ -258,6 +266,8 @@ def test_the_main_job_while_nodes_die(dev):
         with_the_cli(dev, rng)
         print(f"the main job with the AWS CLI after {time.monotonic() - began:.0f} s")
         time.sleep(max(0.0, began + KILL_SECONDS - time.monotonic()))
+        eventually(lambda: count_writes(writers) > 30 and count_kills(killers) >= 6 or any(thread.error for thread in killers + writers),
+                   PATIENCE, what="enough writes and kills to show something")
     finally:
         for thread in killers + writers:
             thread.stopping.set()
@@ -266,14 +276,11 @@ def test_the_main_job_while_nodes_die(dev):
     print(f"nodes left alone after {time.monotonic() - began:.0f} s")
     eventually(lambda: all_have_roles(dev), START_SECONDS, what="all nodes are back")
     regions = {r: Region(dev, r, SEED) for r in REGIONS}
-    acked = sum(number + 1 for writer in writers for number in writer.acked.values())
-    killed = sum(len(killer.killed) for killer in killers)
-    assert acked > 30 and killed >= 6, f"{acked} writes, {killed} kills: this run shows nothing"
     for writer in writers:
         check_writer(writer, regions)
     print(f"all acknowledged writes found after {time.monotonic() - began:.0f} s")
     for region in REGIONS:
         eventually(lambda region=region: all(state_of_node(dev, region, node) == state_of_node(dev, region, 0) for node in range(1, NODES)),
                    30, every=0.5, what=f"the same state on all nodes of {region}")
-    print(f"{acked} acknowledged writes while {killed} nodes were killed in {time.monotonic() - began:.0f} s; "
+    print(f"{count_writes(writers)} acknowledged writes while {count_kills(killers)} nodes were killed in {time.monotonic() - began:.0f} s; "
           f"{failures + sum(w.region.failures for w in writers)} tries were repeated")

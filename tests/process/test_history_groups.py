@@ -25,7 +25,7 @@ from seed import IS_LONG
 
 pytestmark = pytest.mark.never_repeated("a history checker")
 
-SWITCHOVERS = int(os.environ.get("REDOUBT_SWITCHOVERS", 200 if IS_LONG else 30))
+SWITCHOVERS = int(os.environ.get("REDOUBT_SWITCHOVERS", 200 if IS_LONG else 15))
 CLIENTS = 4
 NGINX = "/usr/sbin/nginx"
 RELAYED = "+"  # follows the name of a node that lacked the secret, and passed a read to the signing region

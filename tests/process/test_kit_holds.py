@@ -19,7 +19,7 @@ from account_copies import OTHER, associate, make_pair
 from clients import Caller
 from cluster import BINARY
 from functions import Functions, Template
-from seed import SEED
+from seed import IS_LONG, SEED
 from timing import within
 
 US, EU, AP = "us-east-1", "eu-west-1", "ap-south-1"
@@ -510,7 +510,7 @@ def test_random_holds_match_a_model(redoubt):
     clients[US].create_secret(Name="db", Description="0", SecretString="v", AddReplicaRegions=[{"Region": EU}, {"Region": AP}])
     redoubt.wait()
     latest, shown, held, failed = 0, {EU: 0, AP: 0}, set(), set()
-    for _ in range(250):
+    for _ in range(250 if IS_LONG else 100):
         region = chance.choice((EU, AP))
         action = chance.choice(["write"] * 5 + ["step"] * 4 + ["hold"] * 2 + ["release", "fail", "heal", "heal", "restart replica"])
         if action == "write":

@@ -205,7 +205,7 @@ def test_a_signal_to_the_launcher_while_it_forks_leaves_no_stray_process(how):
     """The launcher forks the standbys right after a reset. The signal comes as soon as the dev process has adopted the first one."""
     with launch(regions=REGIONS) as redoubt:
         pid = redoubt.process.pid
-        for _ in range(20):
+        for _ in range(20 if IS_LONG else 6):
             with within(10, "three resets"):
                 for _ in range(3):
                     redoubt.reset()
@@ -277,7 +277,7 @@ def test_the_ports_of_a_killed_node_stay_reserved(redoubt):
 
 
 def test_eight_instances_at_once():
-    starts = 100 if IS_LONG else 16
+    starts = 100 if IS_LONG else 8
 
     def use(number):
         with launch(regions=REGIONS) as redoubt:

@@ -15,7 +15,8 @@ from cluster import Cluster, eventually
 from seed import IS_LONG, SEED
 
 EAST = "us-east-1"
-ROTATIONS, KILLED_EVERY = int(os.environ.get("REDOUBT_ROTATIONS") or (15 if IS_LONG else 10)), 5
+ROTATIONS = int(os.environ.get("REDOUBT_ROTATIONS") or (15 if IS_LONG else 4))
+KILLED_EVERY = 5 if IS_LONG else 2
 LOGINS_APART = 0.3  # seconds; a login costs a tenth of one of a processor, which rotations need too
 # Seconds within which who could not log in gets in with what he reads then. A single user has one password, and between its change and the move
 # of AWSCURRENT a leader may die; of two alternating users nobody is ever kept out.

@@ -29,7 +29,7 @@ from history import NO_SECRET, OK, REFUSED, UNKNOWN, WRITES, Violation
 from machine import lacks
 from nemesis import STUCK_SECONDS, Client, Secrets, seconds
 from netns import Network
-from seed import SEED
+from seed import IS_LONG, SEED
 from soak_history import (PORCUPINE, Record, SavedHistory, check_file, check_linearizable, check_plain_reads, porcupine_findings,
                           porcupine_program, save)
 from soak_nemesis import STALL_SECONDS, Faults, SoakCluster
@@ -37,7 +37,7 @@ from test_history import CREATED, LINEARIZABLE, NOT_LINEARIZABLE, any_operation,
 
 pytestmark = pytest.mark.never_repeated("a history checker")
 
-SECONDS = seconds(120)
+SECONDS = seconds(120 if IS_LONG else 40)  # a run also lasts until it has had every kind of fault
 PAUSE_SECONDS = 0.3  # the longest pause of a client between two operations
 RECENT_SECRETS = 12  # clients still read so many secrets, because a failover could bring back an old state of a retired one
 CONSISTENCY = threading.local()  # `is_linearizable`: this thread's reads have the header

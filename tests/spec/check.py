@@ -94,6 +94,8 @@ GROUPS_PLANTED = {
 PLANTED_BY_COMMAND = {"planted": PLANTED, "groups_planted": GROUPS_PLANTED}
 MEMORY_MB = 1900
 DEPTH = 100000
+# SPIN's own check of an array index is a function call, and takes more than half of the time. The compiler's check replaces it.
+FAST = ["-O1", "-DNOCOMP", "-DNOBOUNDCHECK", "-fsanitize=bounds", "-fsanitize-undefined-trap-on-error"]
 
 
 def model_of(what):
@@ -143,11 +145,11 @@ def tell(model, options, compiler):
 def check_configuration(what, compiler):
     options = CONFIGURATIONS[what]
     with tempfile.TemporaryDirectory() as name:
-        said = search(pathlib.Path(name), model_of(what), compiler, options, "-O1")
+        said = search(pathlib.Path(name), model_of(what), compiler, options, *FAST)
     print(said)
     if errors(said) == 0 and is_complete(said):
         return 0
-    if errors(said):
+    if errors(said) != 0:  # an index out of bounds ends the verifier without a report
         tell(model_of(what), options, compiler)
     return 1
 

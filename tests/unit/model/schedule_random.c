@@ -20,11 +20,7 @@
 static const int64_t HOUR = 3600000;
 static const int64_t DAY = 86400000;
 
-#ifdef NDEBUG
-enum { ROUNDS = 100000 };
-#else
-enum { ROUNDS = 20000 }; /* sanitizers take their time */
-#endif
+enum { ROUNDS = 20000, LONG_ROUNDS = 100000 }; /* `tests/run all` has the long run */
 
 /* ---- The calendar ---- */
 
@@ -476,7 +472,8 @@ static uint64_t number_from(const char *name, uint64_t usual) {
 }
 
 static void random_rules(void **state) {
-    uint64_t rounds = number_from("REDOUBT_ROUNDS", ROUNDS);
+    uint64_t rounds =
+        number_from("REDOUBT_ROUNDS", getenv("REDOUBT_FRESH_SEED") != NULL ? LONG_ROUNDS : ROUNDS);
     uint64_t taken = 0;
 
     fill_calendar();
