@@ -196,3 +196,18 @@ def test_a_former_release_is_reachable_and_has_no_history():
         wait_for_links(cluster, {(WEST, EAST): "unknown"}, pairs=[(EAST, WEST)])
         status = read_status(cluster, history_seconds=60)
         assert region_of(status, WEST)["answers"] and "history" not in region_of(status, WEST) and "history" in region_of(status, EAST)
+
+
+def test_one_slow_scan_does_not_freeze_the_metrics():
+    """A scan asks the peers about promoted secrets, so a peer that hangs for two seconds makes it slow."""
+    with Cluster([EAST, WEST]) as cluster:
+        cluster.start().client(EAST).create_secret(Name="promoted", SecretString="v", AddReplicaRegions=[{"Region": WEST}])
+        cluster.wait_idle().client(WEST).stop_replication_to_replica(SecretId="promoted")
+        read_status(cluster.wait_idle(), WEST)
+        cluster.pause(EAST)
+        read_status(cluster, WEST, how="here")
+        time.sleep(1)
+        cluster.resume(EAST)
+        time.sleep(1)
+        region_command(cluster, WEST, "pause", EAST)
+        eventually(lambda: cluster.metric(WEST, "redoubt_replication_paused") == 1, 60, 0.5, "the metric of the pause")
