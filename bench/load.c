@@ -219,9 +219,9 @@ static void run(struct load *load, struct connection *connections, unsigned n, d
         send_next(load, &connections[i]);
     }
     while (busy > 0) {
-        int got = epoll_wait(epoll, events, ARRAY_LEN(events), 60000);
+        int got = epoll_wait(epoll, events, ARRAY_LEN(events), 10000);
         if (got <= 0) {
-            (void)fprintf(stderr, "load: no answer within 60 s\n");
+            (void)fprintf(stderr, "load: no answer within 10 s\n");
             exit(1);
         }
         for (int i = 0; i < got; i++) {

@@ -32,15 +32,15 @@ BUDGETS = {  # what bench/load does, to which secrets: thousands of instructions
 class Counted(Cluster):
     def command(self, node):
         return ["env", "LD_BIND_NOW=1",  # else the server runs itself again, without valgrind
-                "valgrind", "--tool=callgrind", "--quiet", "--instr-atstart=no", "--compress-strings=no", "--compress-pos=no",
+                "valgrind", "--tool=callgrind", "--quiet", "--fair-sched=yes", "--instr-atstart=no", "--compress-strings=no", "--compress-pos=no",
                 # The periodic scans of all secrets and of the store, and the probes of an idle node, belong to no request.
                 *(f"--toggle-collect={name}" for name in ("view_each_name", "scrub", "node_health_tick")), "--collect-atstart=yes",
                 f"--callgrind-out-file={self.folder}/profile", f"--vgdb-prefix={self.folder}/vgdb", *super().command(node)]
 
-    def load(self, what, folder, connections=1):
-        """One request for each secret of the folder."""
-        subprocess.run([os.environ["REDOUBT_LOAD"], "127.0.0.1", str(self.port), what, str(connections), "0", str(SECRETS[folder]), "200", folder],
-                       env=self.environment(), check=True, timeout=300, stdout=subprocess.DEVNULL)
+    def load(self, what, folder, connections=1, check=True):
+        """One request for each secret of the folder. Returns whether all have succeeded."""
+        return subprocess.run([os.environ["REDOUBT_LOAD"], "127.0.0.1", str(self.port), what, str(connections), "0", str(SECRETS[folder]), "200", folder],
+                              env=self.environment(), check=check, timeout=300, stdout=subprocess.DEVNULL).returncode == 0
 
     def tell(self, *words):
         subprocess.run(["vgdb", f"--vgdb-prefix={self.folder}/vgdb", f"--pid={self.processes[REGION].pid}", "--max-invoke-ms=0", *words], check=True,
@@ -90,7 +90,8 @@ def server():
 
 @pytest.mark.parametrize("what, folder", BUDGETS)
 def test_budget(server, what, folder):
-    server.load(what, folder, 16)  # the first read of a day is a write, and the caches are empty
+    # The first read of a day is a write, and the caches are empty. While valgrind translates the code, requests can run into the server's timeouts.
+    eventually(lambda: server.load(what, folder, 4, check=False), 120, what="a warm server")
     # A node does some things by the clock, and a busy machine takes longer: that is taken off. What is left of chance only adds.
     idle, _, idle_seconds = min(server.count("idle", lambda: time.sleep(1)) for _ in range(2))
     turns = []
@@ -101,5 +102,6 @@ def test_budget(server, what, folder):
         if all(count < 1.1 * budget for count, budget in zip(counted, BUDGETS[what, folder])):
             break
     print(f"{what} {folder}: {counted[0]:.1f} and {counted[1]:.1f} thousand instructions")
-    for count, budget in zip(counted, BUDGETS[what, folder]):
-        assert 0.8 * budget < count < 1.1 * budget
+    # On a busy machine too much can be taken off, so the lower limit applies to the counts as they were measured.
+    for count, measured, budget in zip(counted, turns[-1], BUDGETS[what, folder]):
+        assert count < 1.1 * budget and 0.8 * budget < measured / SECRETS[folder]
