@@ -45,6 +45,9 @@ if(REDOUBT_SANITIZE)
   add_compile_options(-fsanitize=${REDOUBT_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${REDOUBT_SANITIZE})
 endif()
+if(REDOUBT_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+  add_compile_options(-Wno-format-truncation) # with -Og, gcc does not know the ranges of numbers, and the warning is often wrong
+endif()
 if(REDOUBT_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link) # the libraries too: a fuzzer sees only what is instrumented
 endif()

@@ -17,11 +17,13 @@ set(WITH_THREADS api/http/http_admission api/http/http_aside api/http/http_limit
     cluster/raft/installer cluster/raft/node cluster/raft/standing cluster/raft/transport/transport_names cluster/root_key/root_key_manager
     crypto/keyring crypto/sigv4/credentials replication/backlog replication/shipper rotation/event_hook rotation/functions server/cli/node_cli
     server/jobs storage/engine/hot_records transfer/vault/vault_source)
-# These unit tests compute for long, mostly on random input. Their second run, under AddressSanitizer, is in the tier all.
+# These unit tests compute for long. Their second run, under AddressSanitizer, is in the tier all.
 set(SANITIZED_LATE api/access/permissions api/admin/events_pages api/secretsmanager/list_random backup/manager/holes crypto/root_key/root_source
     model/policy_reach model/schedule_random replication/directory_histories replication/exchange replication/lives_random storage/index
     storage/index_build storage/view_list transfer/files/sealed_file transfer/files/secret_file rotation/runner replication/shipper_pace
-    replication/shipper_turns)
+    replication/shipper_turns api/admin/identity backup/damage backup/moments cluster/raft/group cluster/raft/standing
+    cluster/raft/transport/transport_refusals crypto/tls/tls_node server/dev/test/seed_plan state/commands/grants
+    storage/checkpoint/checkpoint storage/switch)
 set(WITH_OPENSSL backup/manager/holes backup/recovery)
 
 file(GLOB_RECURSE UNIT_SOURCES RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit CONFIGURE_DEPENDS unit/*.c)

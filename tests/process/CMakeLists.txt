@@ -42,7 +42,7 @@ set(CLIENTS tools_go tools_java tools_python tools_rust)
 set(ALL false_alarms helm install kit_downloads packages portable
     signing_helper tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault ${CLIENTS})
 
-# A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
+# These files never run under AddressSanitizer and UndefinedBehaviorSanitizer. They measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
 set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
     dev_moves dev_nodes directory false_alarms faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
@@ -50,20 +50,15 @@ set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_mom
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
     guarantees soak tools_vault upgrade portable ${CLIENTS})
-# These files start very many processes, which is slow under the sanitizers. They run with them in the tier all, and without them before that.
-set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
-list(APPEND SANITIZED_LATE administration audit_ways backup_root_key callers compare group_majority_commands identity_home kit_clock kit_holds kit_seed
-    limited_rights lockouts machines overwritten)
-list(APPEND SANITIZED_LATE backup_holes cloud_lag cloud_region cut_off kit_start machines_deployed moving moving_page setup_trust)
-list(APPEND SANITIZED_LATE damaged_stores sick_nodes)
-list(APPEND SANITIZED_LATE account_copies_kept audit every_administration export failover_groups full_disk group_secrets group_status jobs kit_front kms
-    kms_regions login open_id_providers readiness reload run secret_commands sign_in status tags_and_policies)
-list(APPEND SANITIZED_LATE any_node health replication versions)
+# A process starts slowly under the sanitizers. So CI runs only these files with them, which feed the server bad input or cover its main paths.
+# CI runs the other files with the program that ships, and the tier all repeats them with the sanitizers.
+set(SANITIZED_IN_CI attacks bad_input failing_memory feed group_automatic group_majority group_pipeline groups harness iam import_files parameters rotation
+    stops sts trust_anchors web_tokens wire)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
 # checks, waiting watchers, the tests' helpers, and failover groups.
 # The longer ones do so in the tier all.
-set(WITH_THREADS any_node feed harness group_automatic group_majority group_pipeline reload)
-set(WITH_THREADS_LATE damaged_stores failover_groups group_home kit_front sick_nodes status)
+set(WITH_THREADS any_node feed harness group_automatic group_majority group_pipeline)
+set(WITH_THREADS_LATE damaged_stores failover_groups group_home kit_front reload sick_nodes status)
 
 # The Debian packages that a file needs besides the common ones.
 set(COMMON_PACKAGES python3-boto3 awscli libfaketime openssl)
@@ -72,11 +67,11 @@ function(needs packages)
     set(PACKAGES_${what} ${PACKAGES_${what}} ${packages} PARENT_SCOPE)
   endforeach()
 endfunction()
-needs(python3-cryptography login login_command)
-needs(chromium kit_front login)
+needs(python3-cryptography login login_command sign_in)
+needs(chromium kit_front)
+needs(chromium-headless-shell console login sign_in)
 needs(python3-seccomp console kit_front login sign_in)
-needs("chromium-headless-shell;fonts-inter;fonts-jetbrains-mono" console)
-needs("chromium;python3-cryptography" sign_in)
+needs("fonts-inter;fonts-jetbrains-mono" console)
 needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases group_drill rotation_databases rotation_page sandbox)
 needs(postgresql group_rotation)
 needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, which the test unpacks
@@ -139,13 +134,13 @@ foreach(source ${PROCESS_SOURCES})
   set(more "")
   if(what IN_LIST QUICK)
     list(APPEND more RELEASE quick)
-  elseif(what IN_LIST WITHOUT_SANITIZERS OR what IN_LIST SANITIZED_LATE)
+  elseif(NOT what IN_LIST SANITIZED_IN_CI)
     list(APPEND more RELEASE ${tier})
   endif()
-  if(what IN_LIST SANITIZED_LATE)
-    list(APPEND more DEV all)
-  elseif(NOT what IN_LIST WITHOUT_SANITIZERS)
+  if(what IN_LIST SANITIZED_IN_CI)
     list(APPEND more DEV ${tier})
+  elseif(NOT what IN_LIST WITHOUT_SANITIZERS)
+    list(APPEND more DEV all)
   endif()
   if(what IN_LIST WITH_THREADS)
     list(APPEND more TSAN full)

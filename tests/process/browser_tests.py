@@ -9,12 +9,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PICTURES = pathlib.Path(os.environ.get("REDOUBT_BUILD", ROOT / "build")) / "console-pictures"
 
 
-def chromium_settings(program: str = "chromium") -> dict[str, str]:
-    return {"CHROMIUM": str(ROOT / "tests/process/steady_chromium.py"), "REAL_CHROMIUM": program}
+def chromium_settings(program: str = "chromium-headless-shell") -> dict[str, str]:
+    """The headless shell has no windows of its own, so a new page takes about a third of the processor time."""
+    return {"CHROMIUM": str(ROOT / "tests/process/steady_chromium.py"), "REAL_CHROMIUM": shutil.which(program) or "chromium"}
 
 
 def browser_environment(**more: str) -> dict[str, str]:
     PICTURES.mkdir(parents=True, exist_ok=True)
-    # The headless shell has no windows of its own, so a new page takes about a third of the processor time.
-    chromium = chromium_settings(shutil.which("chromium-headless-shell") or "chromium")
-    return {**os.environ, "REDOUBT": BINARY, "PICTURES": str(PICTURES), "REPOSITORY": str(ROOT), **chromium, **more}
+    return {**os.environ, "REDOUBT": BINARY, "PICTURES": str(PICTURES), "REPOSITORY": str(ROOT), **chromium_settings(), **more}

@@ -16,7 +16,7 @@ import pytest
 
 from cluster import BINARY, eventually
 from history import OK, REFUSED, UNKNOWN, NO_SECRET, Operation, Violation, check_register
-from seed import SEED
+from seed import IS_LONG, SEED
 from worker import Worker
 
 REGION = "us-east-1"
@@ -117,7 +117,7 @@ class Client(Worker):
             return self.write("create", name)
         kind = self.random.choices(("put", "move", "read", "describe", "list"), (35, 8, 40, 12, 5))[0]
         getattr(self, kind)(name)
-        time.sleep(self.random.uniform(0, 0.01))
+        time.sleep(self.random.uniform(0, 0.01 if IS_LONG else 0.05))
 
     def put(self, name):
         self.write("put", name)

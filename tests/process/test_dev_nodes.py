@@ -84,7 +84,7 @@ class Killer(DevWorker):
 
     def once(self):
         victim = f"{self.region}/{self.random.randrange(self.dev.nodes)}"
-        self.stopping.wait(self.random.uniform(0.5, 2))
+        self.stopping.wait(self.random.uniform(0.5, 2 if IS_LONG else 8))
         self.dev.fault("kill", victim)
         self.killed.append(victim)
         time.sleep(self.random.uniform(0.1, 2))

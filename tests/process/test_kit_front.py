@@ -292,7 +292,8 @@ def test_foreign_pages_are_refused_on_every_port(redoubt):
 @pytest.mark.slow
 def test_in_a_browser(redoubt):
     redoubt.client(WEST).create_secret(Name="kept", SecretString="x")
-    settings = {"ENDPOINT": redoubt.endpoint, **chromium_settings(),
+    # The headless shell would not do, because it sends other headers than a user's browser.
+    settings = {"ENDPOINT": redoubt.endpoint, **chromium_settings("chromium"),
                 "LINK": command(redoubt, WEST, "console", "--endpoint", redoubt.endpoint).strip()}
     done = subprocess.run(["node", "origins.mjs"], cwd=installed_client("browser")[0], env={**os.environ, **settings}, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=300)

@@ -242,10 +242,10 @@ def test_resets_leak_nothing(redoubt):
             redoubt.reset()
         return usage(redoubt)
 
-    (memory_kib, tables, _), (later_memory_kib, later_tables, disk_kib) = work(20), work(300)
+    (memory_kib, tables, _), (later_memory_kib, later_tables, disk_kib) = work(20), work(300 if IS_LONG else 75)
     assert later_tables == tables and disk_kib < 4096
     if "libasan" not in subprocess.run(["ldd", BINARY], capture_output=True, text=True).stdout:  # The sanitizer keeps freed memory.
-        assert later_memory_kib < memory_kib + 1024
+        assert later_memory_kib < memory_kib + (1024 if IS_LONG else 256)
 
 
 def test_a_stop_ends_a_request_that_a_node_has_not_answered():
