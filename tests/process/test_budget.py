@@ -39,8 +39,8 @@ class Counted(Cluster):
 
     def load(self, what, folder, connections=1, check=True):
         """One request for each secret of the folder. Returns whether all have succeeded."""
-        return subprocess.run([os.environ["REDOUBT_LOAD"], "127.0.0.1", str(self.port), what, str(connections), "0", str(SECRETS[folder]), "200", folder],
-                              env=self.environment(), check=check, timeout=300, stdout=subprocess.DEVNULL).returncode == 0
+        words = [os.environ["REDOUBT_LOAD"], "127.0.0.1", str(self.port), what, str(connections), "0", str(SECRETS[folder]), "200", folder]
+        return subprocess.run(words, env=self.environment(), check=check, timeout=300, stdout=subprocess.DEVNULL).returncode == 0
 
     def tell(self, *words):
         subprocess.run(["vgdb", f"--vgdb-prefix={self.folder}/vgdb", f"--pid={self.processes[REGION].pid}", "--max-invoke-ms=0", *words], check=True,
