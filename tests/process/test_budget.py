@@ -31,8 +31,8 @@ BUDGETS = {  # what bench/load does, to which secrets: thousands of instructions
 
 class Counted(Cluster):
     def command(self, node):
-        return ["env", "LD_BIND_NOW=1",  # else the server runs itself again, without valgrind
-                "valgrind", "--tool=callgrind", "--quiet", "--fair-sched=yes", "--instr-atstart=no", "--compress-strings=no", "--compress-pos=no",
+        """This relies on BIND_NOW of cluster.py. Without that setting, the server would execute itself again outside valgrind."""
+        return ["valgrind", "--tool=callgrind", "--quiet", "--fair-sched=yes", "--instr-atstart=no", "--compress-strings=no", "--compress-pos=no",
                 # The periodic scans of all secrets and of the store, and the probes of an idle node, belong to no request.
                 *(f"--toggle-collect={name}" for name in ("view_each_name", "scrub", "node_health_tick")), "--collect-atstart=yes",
                 f"--callgrind-out-file={self.folder}/profile", f"--vgdb-prefix={self.folder}/vgdb", *super().command(node)]
@@ -90,7 +90,8 @@ def server():
 
 @pytest.mark.parametrize("what, folder", BUDGETS)
 def test_budget(server, what, folder):
-    # The first read of a day is a write, and the caches are empty. While valgrind translates the code, requests can run into the server's timeouts.
+    # Warm up before counting: the first read of a day causes a write, and the caches are empty. The first requests can time out while valgrind
+    # translates the code, so the warm-up is repeated until it succeeds.
     eventually(lambda: server.load(what, folder, 4, check=False), 120, what="a warm server")
     # A node does some things by the clock, and a busy machine takes longer: that is taken off. What is left of chance only adds.
     idle, _, idle_seconds = min(server.count("idle", lambda: time.sleep(1)) for _ in range(2))
@@ -102,6 +103,5 @@ def test_budget(server, what, folder):
         if all(count < 1.1 * budget for count, budget in zip(counted, BUDGETS[what, folder])):
             break
     print(f"{what} {folder}: {counted[0]:.1f} and {counted[1]:.1f} thousand instructions")
-    # On a busy machine too much can be taken off, so the lower limit applies to the counts as they were measured.
-    for count, measured, budget in zip(counted, turns[-1], BUDGETS[what, folder]):
-        assert count < 1.1 * budget and 0.8 * budget < measured / SECRETS[folder]
+    for count, budget in zip(counted, BUDGETS[what, folder]):
+        assert 0.8 * budget < count < 1.1 * budget
