@@ -9,7 +9,6 @@
 #     [COST number])          tests with a higher cost start first; for most tests it is their duration in seconds
 find_program(PYTHON /usr/bin/python3 REQUIRED)
 
-set(SUITE_ENVIRONMENT "")
 if(REDOUBT_FUZZ)
   set(SUITE_BUILD CLANG)
 elseif(REDOUBT_SANITIZE MATCHES "thread")

@@ -570,7 +570,8 @@ static uint64_t tick(void *arg) {
     } else if (is_requested || now_ms(census) >= census->round_at_ms) {
         const uint64_t former_ms = census->cost_ms;
         const uint64_t cost_ms = census->cost_ms = count_all(census);
-        /* A single slow scan can be chance, and must not freeze the metrics for minutes. */
+        /* The pause before the next scan is based on the faster of the last two scans. Otherwise
+         * one delay, such as a peer's late answer, would leave the metrics outdated for minutes. */
         const uint64_t rest_ms = (cost_ms < former_ms ? cost_ms : former_ms) * ROUND_REST;
         census->round_at_ms = now_ms(census) + (rest_ms > ROUND_MS ? rest_ms : ROUND_MS);
         refresh_from_ms = cost_ms < CHEAP_MS ? 0 : now_ms(census) + cost_ms * REFRESH_REST;

@@ -16,7 +16,8 @@
 enum { REFRESH_MS = 1200 };
 /* A caller that polls waits less, because its next request gets the results that come later. */
 enum { POLLING_REFRESH_MS = 200 };
-/* The background check has read a store of this size about ten seconds after the node's start. */
+/* `redoubt status` reports an unfinished first check for damage only if the store is larger than
+ * this. The check of a smaller store ends within about ten seconds of the node's start. */
 enum { QUICKLY_CHECKED_BYTES = 16 * 1024 * 1024 };
 
 static struct census *census_of(const struct service *service) {

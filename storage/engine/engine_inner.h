@@ -42,7 +42,7 @@ struct engine {
     char *path; /* owned; NULL unless this is a node's store on a disk */
     atomic_bool is_damaged;
     atomic_bool is_checked;       /* the background check has read the whole store at least once */
-    atomic_bool has_check_failed; /* its latest pass ended with an error */
+    atomic_bool has_check_failed; /* the latest background check ended with an error */
     bool is_scratch;
     uint64_t recovery_bytes; /* as in struct engine_options */
     struct hot_records *hot;

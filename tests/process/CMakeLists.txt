@@ -50,8 +50,8 @@ set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_mom
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
     guarantees soak tools_vault upgrade portable ${CLIENTS})
-# A process starts slowly under the sanitizers. So CI runs only these files with them, which feed the server bad input or cover its main paths.
-# CI runs the other files with the program that ships, and the tier all repeats them with the sanitizers.
+# A process starts slowly under the sanitizers, so CI uses them only for the files in this list. Those files send bad input or cover the main paths.
+# CI runs all other files with the release build, and the tier all repeats them under the sanitizers.
 set(SANITIZED_IN_CI attacks bad_input failing_memory feed group_automatic group_majority group_pipeline groups harness iam import_files parameters rotation
     stops sts trust_anchors web_tokens wire)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background

@@ -37,7 +37,8 @@ PORT_STEP = 10
 MAKING_CLIENTS = threading.Lock()
 WAIT_SECONDS = 30.0
 POLL_SECONDS_MAX = 0.25
-BIND_NOW = {"LD_BIND_NOW": "redoubt"}  # without it, a server loads its libraries twice (server/main.c)
+# A server that lacks this variable sets it and executes itself again (server/main.c). Setting it in advance saves that second start.
+BIND_NOW = {"LD_BIND_NOW": "redoubt"}
 START_SECONDS = 60  # a sanitizer build on a busy machine
 # Blocks of ports, so far apart that no two have a port in common. Below the ephemeral range, so that no client socket takes one.
 BLOCKS = [start + 100 * i for start in range(10000, 30000, 4000) for i in range(10)]
@@ -76,8 +77,8 @@ def release_ports(base):
 
 def eventually(check, seconds=WAIT_SECONDS, every=0.02, what="condition"):
     """Calls check() until it returns something true; returns that. Fails after `seconds` with the last value. A wait that is shorter than the
-    default is a time limit (timing.py). Any other wait fails only by a check that began after the deadline, because on a busy machine a single
-    check can last for the whole wait."""
+    default is a time limit (timing.py). Any other wait calls check() once more after the deadline, because on a busy machine a single
+    call can take as long as the whole wait."""
     began = time.monotonic()
     deadline = began + seconds
     while True:

@@ -1,8 +1,8 @@
 /* A disk that fails on demand, for a process that is started with this library in LD_PRELOAD: while
  * the file that REDOUBT_FAILING_DISK names exists, writes to regular files ("write" in it) or their
- * syncs ("sync") fail with EIO. With "read", reads at an offset fail with EACCES, which is no sign
- * of damage. What goes to standard error is spared, so that the process can say what it thinks of
- * it. */
+ * syncs ("sync") fail with EIO. With "read", reads at an offset fail with EACCES, which the server
+ * does not treat as a damaged store. What goes to standard error is spared, so that the process can
+ * say what it thinks of it. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -38,7 +38,7 @@ LOG_ENTRIES = 16  # the fewest; a group of one keeps none behind a snapshot
 
 @pytest.fixture(scope="module", autouse=True)
 def plain_start():
-    """Lazy binding leaves copies of secrets on the stack. The server must avoid it without the help of the tests."""
+    """Starts servers without LD_BIND_NOW. They must set that variable themselves, because lazy binding leaves copies of secrets on the stack."""
     with mock.patch.dict(BIND_NOW, clear=True):
         yield
 

@@ -13,8 +13,8 @@ from cluster import Cluster
 from history import OK, REFUSED, UNKNOWN, NO_SECRET, History, Operation, Undecided, Violation, check_register, check_versions
 from machine import lacks
 from nemesis import REGION, SEED, Nemesis, run, seconds
-from seed import IS_LONG
 from netns import Network, NetworkCluster
+from seed import IS_LONG
 
 pytestmark = pytest.mark.never_repeated("a history checker")
 

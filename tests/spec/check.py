@@ -94,7 +94,7 @@ GROUPS_PLANTED = {
 PLANTED_BY_COMMAND = {"planted": PLANTED, "groups_planted": GROUPS_PLANTED}
 MEMORY_MB = 1900
 DEPTH = 100000
-# SPIN's own check of an array index is a function call, and takes more than half of the time. The compiler's check replaces it.
+# These flags make the verifier about twice as fast. They turn off state compression, and replace SPIN's slow bounds checks with the compiler's.
 FAST = ["-O1", "-DNOCOMP", "-DNOBOUNDCHECK", "-fsanitize=bounds", "-fsanitize-undefined-trap-on-error"]
 
 
