@@ -26,6 +26,9 @@
 enum {
     DEV_PORT_MAX = 62000, /* leaves room for the offsets and for all regions */
     DEV_RESTART_MS = 2000,
+    /* A node may take this long to stop, or to accept a table of links. Even a killed process
+     * first finishes its sync, which can take many seconds on a busy disk. */
+    DEV_CHANGE_MS = 20 * 1000,
     DEV_REGIONS_MAX = 16,
     DEV_NODES_MAX = 5,
     DEV_THROTTLE_MAX = 1000,

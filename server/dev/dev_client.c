@@ -16,7 +16,8 @@
 #include <unistd.h>
 
 enum {
-    ASK_MS = 30 * 1000,      /* the dev process may be waiting for nodes to exit */
+    /* The dev process may wait for an earlier change of a node, and then for the requested one. */
+    ASK_MS = 2 * DEV_CHANGE_MS + 10 * 1000,
     PROBE_MS = 4000,         /* for a question that the dev process answers at once */
     CALL_MS = 5 * 60 * 1000, /* added to a call's own "timeout"; no verb's default is longer */
     TIMEOUT_MS_MAX = 7 * 24 * 3600 * 1000,

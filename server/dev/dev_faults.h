@@ -7,7 +7,6 @@
 #include "server/dev/dev_internal.h"
 
 enum {
-    DEV_CHANGE_MS = 3000, /* how long a node may take to stop, or to accept a table of links */
     DEV_CHANGE_TEXT = 1024,
     DEV_LINK_TEXT = 2 * DEV_NODE_NAME + 8,
 };

@@ -1,18 +1,22 @@
 """`redoubt fault` on a running `redoubt dev`: what was done on purpose stays done, and what cannot be done is told."""
+import ctypes
 import json
 import os
 import pathlib
 import signal
 import socket
 import subprocess
+import threading
 import time
 
 import pytest
 
 from cluster import BINARY, START_SECONDS, eventually, threads_are_stopped
 from dev import Dev, state_of
+from machine import lacks
 
 EAST, WEST = REGIONS = ("us-east-1", "us-west-2")
+PTRACE_SEIZE = 0x4206
 
 
 @pytest.fixture(scope="module")
@@ -40,6 +44,20 @@ def test_what_was_killed_stays_down_until_it_is_started(dev):
     serves(dev, WEST)
     assert dev.list()[WEST][1] not in (None, pid)
     assert dev.ask("start", WEST) == (1, f"redoubt: {WEST} runs already")
+
+
+def test_a_kill_waits_for_a_node_that_exits_slowly(dev):
+    """A parent cannot reap its child before the child's tracer has seen the exit. That imitates a node that is blocked in a sync."""
+    serves(dev, WEST)
+    pid = dev.list()[WEST][1]
+    if ctypes.CDLL(None).ptrace(PTRACE_SEIZE, pid, None, None) != 0:
+        lacks("the right to trace a process")
+    release = threading.Timer(5, os.waitpid, (pid, 0))
+    release.start()
+    assert dev.fault("kill", WEST) == f"{WEST} killed"
+    assert state_of(pid) is None
+    release.join()
+    dev.fault("start", WEST)
 
 
 def test_the_list_as_json(dev):
