@@ -1,9 +1,9 @@
 #include "api/forward.h"
 
 #include "api/peer_status.h"
-#include "api/request_groups.h"
 #include "api/request_state.h"
 #include "api/request_watch.h"
+#include "api/routing/request_groups.h"
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/node_id.h"

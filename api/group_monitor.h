@@ -8,7 +8,7 @@
 
 #include "api/http/http_server.h"
 #include "storage/engine/engine.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 
 #include <stdbool.h>
 #include <sys/queue.h>

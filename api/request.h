@@ -17,9 +17,10 @@
  *
  * Failover groups add PLACE after AUTHENTICATE, for a request that is signed for another member,
  * and PREPARE -> FORWARD -> AWAIT_PEER -> AWAIT_COPY for a write in a member that is not the
- * primary (api/request_groups.h). A linearizable read is forwarded from BARRIER in the same way
- * (api/request_current.h). If the group needs a majority, the outcome of RUN, PREPARE, AWAIT_COMMIT
- * or TASK passes CONFIRM -> [AWAIT_BARRIER ->] AWAIT_MAJORITY (api/request_majority.h).
+ * primary (api/routing/request_groups.h). A linearizable read is forwarded from BARRIER in the same
+ * way (api/routing/request_current.h). If the group needs a majority, the outcome of RUN, PREPARE,
+ * AWAIT_COMMIT or TASK passes CONFIRM -> [AWAIT_BARRIER ->] AWAIT_MAJORITY
+ * (api/routing/request_majority.h).
  *
  * A long read continues in RUN_ON, taking turns with the worker's other requests. The first read of
  * a secret on each day stores LastAccessedDate: NOTE_READ -> AWAIT_NOTE, or FORWARD on a follower.

@@ -1,7 +1,7 @@
 #include "api/request_metrics.h"
 
 #include "api/protocol/error_body.h"
-#include "api/request_groups.h"
+#include "api/routing/request_groups.h"
 
 #include <stdio.h>
 

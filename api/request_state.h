@@ -38,7 +38,7 @@ enum consistency {
     CONSISTENCY_STALE,
 };
 
-/* The writes that a read is certain to see (api/request_current.h). */
+/* The writes that a read is certain to see (api/routing/request_current.h). */
 enum read_reach {
     REACH_REGION,     /* this region's state answers, and no group promises more */
     REACH_GROUP,      /* the read is linearizable across the members of its groups */

@@ -7,18 +7,18 @@
 #include "api/operations/op_route.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_audit.h"
-#include "api/request_coverage.h"
-#include "api/request_current.h"
-#include "api/request_groups.h"
 #include "api/request_keys.h"
-#include "api/request_majority.h"
 #include "api/request_regions.h"
 #include "api/request_state.h"
 #include "api/request_watch.h"
+#include "api/routing/request_coverage.h"
+#include "api/routing/request_current.h"
+#include "api/routing/request_groups.h"
+#include "api/routing/request_majority.h"
 #include "base/metrics.h"
 #include "base/shifted_world.h"
 #include "net/test_controls.h"
-#include "replication/directory_news.h"
+#include "replication/identities/directory_news.h"
 
 #include <stdio.h>
 #include <string.h>

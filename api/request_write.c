@@ -2,10 +2,10 @@
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"
 #include "api/identity_home.h"
-#include "api/request_groups.h"
 #include "api/request_keys.h"
-#include "api/request_majority.h"
 #include "api/request_state.h"
+#include "api/routing/request_groups.h"
+#include "api/routing/request_majority.h"
 #include "base/log.h"
 #include "base/ticker.h"
 

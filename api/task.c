@@ -1,7 +1,7 @@
 #include "api/task.h"
 
-#include "api/request_majority.h"
 #include "api/request_state.h"
+#include "api/routing/request_majority.h"
 #include "model/json_struct.h"
 #include "model/json_text.h"
 

@@ -11,7 +11,7 @@
  * accepted, or if a command was built from outdated state. Tasks run on the request's worker.
  *
  * If a command has changed a secret of a failover group that needs a majority, the pipeline holds
- * the task's answer back until a majority has the change (api/request_majority.h). */
+ * the task's answer back until a majority has the change (api/routing/request_majority.h). */
 #ifndef API_TASK_H
 #define API_TASK_H
 

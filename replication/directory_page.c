@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "replication/sign_out_exchange.h"
+#include "replication/identities/sign_out_exchange.h"
 #include "replication/wire.h"
 #include "storage/directory_seal.h"
 #include "storage/lives.h"

@@ -2,7 +2,7 @@
 
 #include "crypto/digest.h"
 #include "model/secret_id.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "storage/kms.h"
 #include "storage/vault.h"
 

@@ -7,7 +7,7 @@
 #ifndef REPLICATION_PAGE_ORDER_H
 #define REPLICATION_PAGE_ORDER_H
 
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -13,7 +13,7 @@
 
 #include "base/limits.h"
 #include "base/log.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "storage/view.h"
 
 #include <poll.h>

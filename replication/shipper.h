@@ -33,7 +33,7 @@ struct shipper_options {
     /* Between two comparisons of all replicas (replication/anti_entropy.h); 0: none. */
     uint64_t compare_interval_ms;
     const char *identity_home; /* borrowed; directory_follower_options.home
-                                  (replication/directory_follower.h) */
+                                  (replication/identities/directory_follower.h) */
     /* Returns true while this node runs a rotation attempt for a secret under the prefix, which
      * delays a switchover. It is called on the peer client's thread, and may be NULL. */
     bool (*is_rotating)(void *arg, const char *account, const char *prefix);
@@ -61,7 +61,7 @@ void shipper_resume(struct shipper *shipper);
 struct held_changes *shipper_held_changes(const struct shipper *shipper);
 /* Makes the leader ask the home for new identities now. Any thread may call this function. */
 void shipper_hurry_directory(struct shipper *shipper);
-/* See group_detector_answer in replication/group_detector.h. */
+/* See group_detector_answer in replication/groups/group_detector.h. */
 int shipper_answer_probe(struct shipper *shipper, const char *from, struct buf *out);
 
 #endif

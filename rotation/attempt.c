@@ -12,7 +12,7 @@
 #include "rotation/token.h"
 #include "state/commands/rotation.h"
 #include "state/commands/secret_ops.h"
-#include "storage/group_functions.h"
+#include "storage/groups/group_functions.h"
 #include "storage/rotation.h"
 #include "storage/view.h"
 

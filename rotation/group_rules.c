@@ -1,7 +1,7 @@
 #include "rotation/group_rules.h"
 
 #include "state/commands/secret_ops.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
 #ifndef ROTATION_GROUP_RULES_H
 #define ROTATION_GROUP_RULES_H
 
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -5,7 +5,7 @@
 
 #include "base/world.h"
 #include "cluster/raft/node.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 
 #include <stdatomic.h>
 

@@ -3,7 +3,7 @@
 #include "model/policy_evaluate.h"
 #include "model/secret_id.h"
 #include "state/commands/secret_ops.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/vault.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "rotation/tally.h"
 
 #include "base/metrics.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "base/shifted_world.h"
 #include "net/test_controls.h"
 #include "server/due_times.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 #include <poll.h>
 #include <stdarg.h>

@@ -13,7 +13,7 @@
 #include "server/key_jobs.h"
 #include "state/commands/secret_ops.h"
 #include "storage/directory.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/overwritten.h"
 #include "storage/view.h"
 

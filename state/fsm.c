@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "state/commands/envelope.h"
-#include "state/commands/group_epochs.h"
+#include "state/commands/groups/group_epochs.h"
 #include "state/commands/lives.h"
 #include "storage/recent_changes.h"
 #include "storage/txn.h"

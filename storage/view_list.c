@@ -1,7 +1,7 @@
 /* Lists of view.h: the rows of the order are walked, and their summaries (index_rows.h) looked at.
  * Only what satisfies the filters is read. */
 #include "base/limits.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/index.h"
 #include "storage/view.h"
 #include "storage/view_inner.h"

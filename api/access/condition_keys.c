@@ -9,7 +9,7 @@
 #include "model/partition.h"
 #include "model/policy_browse.h"
 #include "model/policy_pattern.h"
-#include "storage/group_keys.h"
+#include "storage/groups/group_keys.h"
 #include "storage/kms_regions.h"
 #include "storage/vault.h"
 

@@ -3,8 +3,8 @@
 #include "model/partition.h"
 #include "model/policy_evaluate.h"
 #include "model/secret_id.h"
-#include "storage/group_keys.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_keys.h"
+#include "storage/groups/group_role.h"
 
 #include <string.h>
 #include <strings.h>

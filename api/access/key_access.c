@@ -8,7 +8,7 @@
 #include "model/secret_id.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
-#include "storage/group_keys.h"
+#include "storage/groups/group_keys.h"
 
 #include <string.h>
 

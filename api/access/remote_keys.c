@@ -5,8 +5,8 @@
 #include "api/access/key_questions.h"
 #include "model/secret_id.h"
 #include "state/commands/secret_ops.h"
-#include "storage/group_keys.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_keys.h"
+#include "storage/groups/group_role.h"
 #include "storage/key_copies.h"
 
 #include <string.h>

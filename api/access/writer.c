@@ -2,7 +2,7 @@
 
 #include "model/partition.h"
 #include "storage/directory.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 #include <string.h>
 

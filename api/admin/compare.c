@@ -7,7 +7,7 @@
  * point, and the rest belongs to the next page. */
 #include "api/admin/admin.h"
 #include "replication/compare_report.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "api/admin/admin.h"
 #include "api/rolesanywhere/machine_trust.h"
 #include "base/node_id.h"
-#include "replication/directory_news.h"
+#include "replication/identities/directory_news.h"
 
 enum { NODE_MS = 2000, REGION_MS = 2 * NODE_MS, LIST_MAX = 64 * 1024 };
 

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "replication/failover_pages.h"
 #include "state/commands/promotion.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/successors.h"
 
 #include <stdio.h>

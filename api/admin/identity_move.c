@@ -3,11 +3,11 @@
  * The task surveys the regions, chooses the source, tells the source and then the other regions,
  * and waits until the new home has taken over. Once the source knows of the move, the regions
  * finish it without the task. */
-#include "api/admin/group_admission.h"
+#include "api/admin/groups/group_admission.h"
 #include "model/json_text.h"
 #include "model/secret_id.h"
-#include "replication/directory_news.h"
-#include "replication/directory_survey.h"
+#include "replication/identities/directory_news.h"
+#include "replication/identities/directory_survey.h"
 
 #include <stdio.h>
 

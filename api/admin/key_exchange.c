@@ -9,7 +9,7 @@
 #include "api/peer/key_changes.h"
 #include "model/secret_id.h"
 #include "state/commands/valid.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 #define IN(X) IN_DOCUMENT(X) IN_TEXT(X, principal, F_LOCAL, LIMIT_REGION_NAME)
 OP_IN(IN)

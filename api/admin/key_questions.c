@@ -6,7 +6,7 @@
 #include "api/admin/admin.h"
 #include "replication/inbound_check.h"
 #include "state/commands/valid.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 #include <string.h>
 

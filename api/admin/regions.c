@@ -7,7 +7,7 @@
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
 #include "replication/region_ties.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 #include <string.h>
 

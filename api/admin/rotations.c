@@ -7,7 +7,7 @@
 #include "model/secret_id.h"
 #include "rotation/managed.h"
 #include "state/commands/rotation.h"
-#include "storage/group_functions.h"
+#include "storage/groups/group_functions.h"
 #include "storage/rotation.h"
 
 #include <stdio.h>

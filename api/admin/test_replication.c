@@ -11,7 +11,7 @@
 #include "state/commands/link_message.h"
 #include "state/commands/state.h"
 #include "storage/directory.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

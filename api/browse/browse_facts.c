@@ -4,7 +4,7 @@
 #include "api/secretsmanager/op_group.h"
 #include "api/status/rotation_read.h"
 #include "state/commands/rotation.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 #include <string.h>
 

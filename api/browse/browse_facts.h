@@ -5,7 +5,7 @@
 
 #include "api/browse/browse_rights.h"
 #include "api/secretsmanager/op_shapes.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 /* X(symbol, name): a state is a filter and a member of Counts. A secret can be in several. */
 #define BROWSE_STATES(X)                                                                           \

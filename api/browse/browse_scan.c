@@ -1,6 +1,6 @@
 #include "api/browse/browse_scan.h"
 
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/view_summaries.h"
 
 #include <stdio.h>

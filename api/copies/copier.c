@@ -12,7 +12,7 @@
 #include "state/commands/link_message.h"
 #include "state/commands/shipped_values.h"
 #include "storage/account_link.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/vault.h"
 #include "storage/view_names.h"
 

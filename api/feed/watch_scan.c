@@ -4,7 +4,7 @@
 #include "api/access/group_access.h"
 #include "api/secretsmanager/op_support.h"
 #include "model/secret_id.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 
 #include <string.h>
 

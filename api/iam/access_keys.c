@@ -221,7 +221,7 @@ const struct op op_iam_create_access_key = IAM_OP(
     .errors = ERRS(ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED), .prepare = create, .reply = reply);
 
 /* Returns true if this region is not the home, but may deactivate keys. The pipeline runs a
- * deactivation in such a region only if the home is away (api/request_home.c). */
+ * deactivation in such a region only if the home is away (api/routing/request_home.c). */
 static bool deactivates_without_home(struct op_context *context) {
     Redoubt__Directory *head = NULL;
     const bool does = view_directory(context->view, &head) == OK &&

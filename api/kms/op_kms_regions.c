@@ -6,7 +6,7 @@
 #include "model/partition.h"
 #include "model/secret_id.h"
 #include "replication/wire.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 #include <string.h>
 

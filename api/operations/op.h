@@ -300,7 +300,8 @@ struct op {
     enum op_class class;
     bool stateless;   /* a READ that uses no stored state, and so skips the read barrier */
     bool is_unsigned; /* the body has the credentials; the caller is CALLER_NOBODY */
-    bool begins_in_signed_region; /* also for a secret of a failover group (api/request_coverage.c)
+    bool begins_in_signed_region; /* also for a secret of a failover group
+                                   * (api/routing/request_coverage.c)
                                    */
     enum op_resource resource;
     op_target_fn *target; /* NULL: `resource` decides how the target is found */

@@ -3,7 +3,7 @@
 #include "api/service_event.h"
 #include "base/metrics.h"
 #include "model/partition.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "storage/vault.h"
 
 #include <stdio.h>

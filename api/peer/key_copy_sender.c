@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "net/peer_calls.h"
 #include "storage/engine/key.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "storage/key_copies.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "api/waiter.h"
 #include "base/bytes.h"
 #include "crypto/digest.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/origin.h"
 
 #include <stdio.h>

@@ -14,7 +14,7 @@
 #define API_PEER_PRIMARIES_ENDPOINT_H
 
 #include "api/request.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "storage/view_names.h"
 
 #define PRIMARIES_PATH "/v1/primaries"

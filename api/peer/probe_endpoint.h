@@ -1,4 +1,4 @@
-/* Answers the probes of another region's failure detector (replication/group_detector.h).
+/* Answers the probes of another region's failure detector (replication/groups/group_detector.h).
  *
  *   POST /v1/groups/probe       from another region, without a body
  *   POST /v1/groups/probe/for   from a follower to its leader; the body is that region's name
@@ -10,7 +10,7 @@
 #define API_PEER_PROBE_ENDPOINT_H
 
 #include "api/request.h"
-#include "replication/group_detector.h"
+#include "replication/groups/group_detector.h"
 
 #define GROUP_PROBE_FOR_PATH GROUP_PROBE_PATH "/for"
 

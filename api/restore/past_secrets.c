@@ -3,9 +3,9 @@
 #include "api/restore/past_secrets.pb-c.h"
 #include "base/limits.h"
 #include "model/stages.h"
-#include "state/commands/group_changes.h"
+#include "state/commands/groups/group_changes.h"
 #include "state/commands/state.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include "api/restore/restore_plan.h"
 #include "crypto/digest.h"
 #include "state/commands/secret_ops.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/vault.h"
 
 struct plan {

@@ -5,7 +5,7 @@
  * both secrets. All accounts of a deployment are treated as members of one AWS organization.
  *
  * In a failover group only the copy's region can check this. That region passes the request to the
- * primary after its state machine has refused the command (api/request_coverage.c). */
+ * primary after its state machine has refused the command (api/routing/request_coverage.c). */
 #include "api/access/access_target.h"
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"

@@ -6,7 +6,7 @@
 #include "model/partition.h"
 #include "state/commands/link_message.h"
 #include "storage/account_link.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 #include <stdlib.h>
 #include <string.h>

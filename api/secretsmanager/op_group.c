@@ -3,7 +3,7 @@
 #include "api/access/remote_keys.h"
 #include "state/commands/link_message.h"
 #include "state/commands/state.h"
-#include "storage/group_keys.h"
+#include "storage/groups/group_keys.h"
 
 #include <string.h>
 

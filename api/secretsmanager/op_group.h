@@ -6,7 +6,7 @@
 #define API_SECRETSMANAGER_OP_GROUP_H
 
 #include "api/secretsmanager/op_support.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 
 /* Returns true if this region answers on behalf of another member. */
 bool op_is_for_other_member(const struct op_context *context);

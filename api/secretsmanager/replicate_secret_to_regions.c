@@ -2,7 +2,7 @@
 #include "api/access/remote_keys.h"
 #include "api/secretsmanager/op_group.h"
 #include "api/secretsmanager/op_reseal.h"
-#include "storage/group_keys.h"
+#include "storage/groups/group_keys.h"
 
 #include <string.h>
 

@@ -9,7 +9,7 @@
 #include "model/function_arn.h"
 #include "model/schedule.h"
 #include "rotation/managed.h"
-#include "storage/group_functions.h"
+#include "storage/groups/group_functions.h"
 #include "storage/rotation.h"
 
 #include <string.h>

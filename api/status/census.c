@@ -10,7 +10,7 @@
 #include "base/metrics.h"
 #include "base/shifted_world.h"
 #include "base/ticker.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/rotation.h"
 
 #include <poll.h>

@@ -1,7 +1,7 @@
 #include "api/status/group_read.h"
 
 #include "base/metrics.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 #include "storage/overwritten.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #define API_STATUS_GROUP_READ_H
 
 #include "api/status/group_summary.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 /* The numbers of conflicts by group. If more groups have conflicts than fit, the remaining groups
  * are counted once the conflicts of the first groups have been resolved. */

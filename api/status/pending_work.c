@@ -2,10 +2,10 @@
 
 #include "net/test_controls.h"
 #include "replication/ship_board.h"
-#include "state/commands/group_step.h"
+#include "state/commands/groups/group_step.h"
 #include "state/commands/link_message.h"
 #include "state/commands/state.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 #include "storage/kms_regions.h"
 #include "storage/lives.h"
 #include "storage/rotation.h"

@@ -1,8 +1,8 @@
 #include "api/status/replication_groups.h"
 
 #include "api/status/group_read.h"
-#include "storage/group_keys.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_keys.h"
+#include "storage/groups/group_role.h"
 
 #include <stdio.h>
 #include <string.h>

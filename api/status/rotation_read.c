@@ -3,7 +3,7 @@
 #include "model/secret_id.h"
 #include "rotation/step.h"
 #include "state/commands/rotation.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/rotation.h"
 
 #include <inttypes.h>

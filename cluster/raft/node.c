@@ -11,7 +11,7 @@
 #include "cluster/raft/core/core_message.h"
 #include "cluster/raft/node_internal.h"
 #include "storage/engine/log_store.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

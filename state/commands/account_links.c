@@ -1,12 +1,12 @@
 #include "state/commands/account_links.h"
 
 #include "model/secret_id.h"
-#include "state/commands/group_copies.h"
+#include "state/commands/groups/group_copies.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "storage/account_link.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 #include <string.h>
 

@@ -7,8 +7,8 @@
 #include "state/commands/apply.h"
 #include "state/commands/directory_level.h"
 #include "state/commands/envelope.h"
-#include "state/commands/group_gate.h"
-#include "state/commands/group_valid.h"
+#include "state/commands/groups/group_gate.h"
+#include "state/commands/groups/group_valid.h"
 #include "state/commands/refuse.h"
 #include "storage/kms_regions.h"
 

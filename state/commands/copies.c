@@ -2,8 +2,8 @@
  * region. See docs/reference/aws.md 4.7. */
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
-#include "state/commands/group_changes.h"
-#include "state/commands/group_copies.h"
+#include "state/commands/groups/group_changes.h"
+#include "state/commands/groups/group_copies.h"
 #include "state/commands/link_message.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"

@@ -1,6 +1,6 @@
 #include "state/commands/inbound.h"
 
-#include "state/commands/group_work.h"
+#include "state/commands/groups/group_work.h"
 #include "state/commands/links.h"
 #include "state/commands/overwritten.h"
 #include "state/commands/rotation_work.h"

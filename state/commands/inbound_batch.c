@@ -3,7 +3,7 @@
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
 #include "state/commands/contact.h"
-#include "state/commands/group_replicas.h"
+#include "state/commands/groups/group_replicas.h"
 #include "state/commands/inbound.h"
 #include "state/commands/links.h"
 #include "state/commands/overwritten.h"

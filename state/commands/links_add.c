@@ -1,7 +1,7 @@
 /* LINKS_ADD: replicates a secret to regions, and tries again where that failed.
  * docs/reference/aws.md 4. */
 #include "state/commands/apply.h"
-#include "state/commands/group_replicas.h"
+#include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/parts.h"

@@ -2,8 +2,8 @@
  * until the replica is known to be gone. docs/reference/aws.md 4.2, replication/PROTOCOL.md. */
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
-#include "state/commands/group_changes.h"
-#include "state/commands/group_replicas.h"
+#include "state/commands/groups/group_changes.h"
+#include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/secret_ops.h"

@@ -6,7 +6,7 @@
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
 #include "state/commands/contact.h"
-#include "state/commands/group_replicas.h"
+#include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/parts.h"
 #include "state/commands/promotion.h"

@@ -2,8 +2,8 @@
 #include "state/commands/overwritten.h"
 
 #include "state/commands/apply.h"
-#include "state/commands/group_changes.h"
-#include "state/commands/group_gate.h"
+#include "state/commands/groups/group_changes.h"
+#include "state/commands/groups/group_gate.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/refuse.h"

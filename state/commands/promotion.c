@@ -4,7 +4,7 @@
 #include "model/secret_id.h"
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
-#include "state/commands/group_work.h"
+#include "state/commands/groups/group_work.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/rotation.h"
@@ -12,7 +12,7 @@
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/origin.h"
 #include "storage/successors.h"
 

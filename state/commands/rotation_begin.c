@@ -1,6 +1,6 @@
 /* ROTATION_BEGIN: the service begins a rotation that is due. docs/reference/aws.md 3.14.5. */
 #include "state/commands/apply.h"
-#include "state/commands/group_changes.h"
+#include "state/commands/groups/group_changes.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/rotation.h"

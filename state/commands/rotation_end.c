@@ -2,7 +2,7 @@
  */
 #include "base/limits.h"
 #include "state/commands/apply.h"
-#include "state/commands/group_changes.h"
+#include "state/commands/groups/group_changes.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/rotation_work.h"

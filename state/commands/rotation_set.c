@@ -9,7 +9,7 @@
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "storage/rotation.h"
 #include "storage/successors.h"
 

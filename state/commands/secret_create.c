@@ -1,8 +1,8 @@
 /* SECRET_CREATE: a new secret, its first version and its links; or the answer to a repetition.
  * docs/reference/aws.md 3.2. */
 #include "state/commands/apply.h"
-#include "state/commands/group_changes.h"
-#include "state/commands/group_replicas.h"
+#include "state/commands/groups/group_changes.h"
+#include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/refuse.h"

@@ -3,7 +3,7 @@
 #include "model/secret_id.h"
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
-#include "state/commands/group_changes.h"
+#include "state/commands/groups/group_changes.h"
 #include "state/commands/links.h"
 #include "state/commands/promotion.h"
 #include "state/commands/refuse.h"

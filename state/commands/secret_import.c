@@ -5,8 +5,8 @@
  * replicas stay and receive the new state. */
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
-#include "state/commands/group_changes.h"
-#include "state/commands/group_replicas.h"
+#include "state/commands/groups/group_changes.h"
+#include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/refuse.h"

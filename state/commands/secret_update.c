@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
-#include "state/commands/group_replicas.h"
+#include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/replica_key.h"

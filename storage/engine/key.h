@@ -17,7 +17,7 @@ enum key_space {
     KEY_SPACE_DIRECTORY = 'c',   /* a single row */
     KEY_SPACE_ENTRY = 'd',       /* directory-entry-name */
     KEY_SPACE_CHANGE = 'e',      /* is-deleted (u8), revision (u64, big endian) */
-    KEY_SPACE_GROUP = 'f',       /* see storage/groups.c */
+    KEY_SPACE_GROUP = 'f',       /* see storage/groups/groups.c */
     KEY_SPACE_TOMBSTONE = 'g',   /* account name 0 suffix */
     KEY_SPACE_WATERMARK = 'h',   /* region */
     KEY_SPACE_APPLIED = 'i',     /* a single row */

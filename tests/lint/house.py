@@ -49,7 +49,9 @@ LAYERS = {
     "transfer": ["transfer", "transfer/files", "transfer/vault", "transfer/aws", "transfer/region"],
     "server": ["server/config", "server/node", "server/command", "server/app", "server/agent", "server/cli", "server/dev", "server/setup", "server"],
 }
-SAME_LAYER = {"server/dev/test": "server/dev"}  # a subfolder that only groups files
+# These subfolders only group files, and belong to the layer of their parent.
+SAME_LAYER = {folder: folder.rpartition("/")[0] for folder in ("storage/groups", "state/commands/groups", "replication/groups", "replication/identities",
+                                                               "api/routing", "api/admin/groups", "server/dev/test")}
 VENDORS = {  # pattern of the header: folders
     r"openssl/": ["crypto"],
     r"sodium\.h": ["crypto"],

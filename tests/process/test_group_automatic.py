@@ -1,4 +1,4 @@
-"""Checks which faults cause an automatic failover, and which do not. tests/unit/replication/group_health.c has the exact timeouts."""
+"""Checks which faults cause an automatic failover, and which do not. tests/unit/replication/groups/group_health.c has the exact timeouts."""
 import contextlib
 import itertools
 import time

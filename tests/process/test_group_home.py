@@ -1,4 +1,5 @@
-"""The home of the identities follows an automatic failover. tests/unit/replication/directory_takeover.c has the cases in which it must stay."""
+"""The home of the identities follows an automatic failover. tests/unit/replication/identities/directory_takeover.c has the cases in which
+it must stay."""
 import groups
 from administrator import records
 from cluster import REGIONS, Cluster, eventually

@@ -14,11 +14,11 @@ target_link_options(sim_world_objects INTERFACE
 
 # These sources take the place of the libraries' members: see small_limits.h.
 set(small_options "SHELL:-include ${CMAKE_CURRENT_SOURCE_DIR}/small_limits.h" -DWITH_SMALL_LIMITS)
-set(small_sources replication/group_page.c state/commands/group_epochs.c state/commands/group_exchange.c state/commands/group_step.c)
+set(small_sources replication/groups/group_page.c state/commands/groups/group_epochs.c state/commands/groups/group_exchange.c state/commands/groups/group_step.c)
 list(TRANSFORM small_sources PREPEND ${CMAKE_SOURCE_DIR}/)
 add_library(sim_world_small OBJECT ${small_sources})
 target_compile_options(sim_world_small PRIVATE ${small_options})
-set_source_files_properties(${CMAKE_SOURCE_DIR}/replication/group_page.c PROPERTIES COMPILE_DEFINITIONS WITH_SMALL_PAGES)
+set_source_files_properties(${CMAKE_SOURCE_DIR}/replication/groups/group_page.c PROPERTIES COMPILE_DEFINITIONS WITH_SMALL_PAGES)
 set_target_properties(sim_world_small PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
 target_link_libraries(sim_world_small PRIVATE replication)
 

@@ -4,7 +4,7 @@
 #include "small_limits.h"
 #include "state/commands/envelope.h"
 #include "state/commands/state.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 #include "storage/overwritten.h"
 #include "storage/vault.h"
 #include "world.h"

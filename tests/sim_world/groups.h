@@ -5,7 +5,7 @@
 
 #include "client.h"
 #include "cluster/raft/node.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "tests/sim_kit/queue.h"
 #include "wish.h"
 

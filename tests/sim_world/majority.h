@@ -4,7 +4,7 @@
 #define TESTS_SIM_WORLD_MAJORITY_H
 
 #include "client.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "wish.h"
 
 #include <stdbool.h>

@@ -2,7 +2,7 @@
  * and is answered when group_ticket_check says so, as in the API. */
 #include "majority.h"
 
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 #include "world.h"
 
 #include <stdlib.h>

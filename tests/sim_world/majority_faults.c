@@ -9,7 +9,7 @@
 #include "majority.h"
 
 #include "past.h"
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 #include "world.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * write and read. The checks of safety go on. */
 #include "majority.h"
 
-#include "storage/group_quorum.h"
+#include "storage/groups/group_quorum.h"
 #include "world.h"
 
 #include <inttypes.h>

@@ -110,22 +110,22 @@ MUTANTS = {
 """,
         "changed .* in the service, and nobody has"),
     "group_no_fence": (
-        "storage/group_role.c",
+        "storage/groups/group_role.c",
         "(group->handover == NULL || !group->handover->is_fenced)",
         "true",
         "without its latest write|latest write of .* is lost|a switchover has caused a conflict", "--groups"),
     "group_no_rewind": (
-        "state/commands/group_epochs.c",
+        "state/commands/groups/group_epochs.c",
         "FIELD_SET(group, rewind_to, common);",
         "(void)common;",
         "has destroyed|differs from the primary|has not caught up", "--groups"),
     "group_no_conflict": (
-        "state/commands/group_items.c",
+        "state/commands/groups/group_items.c",
         "if (is_conflict(arrival, secret)) {",
         "if (is_conflict(arrival, secret) && false) {",
         "has destroyed", "--groups"),
     "group_no_round": (
-        "state/commands/group_epochs.c",
+        "state/commands/groups/group_epochs.c",
         """        seek_next_round(work);
         reset_cursors(work);
 """,
@@ -133,47 +133,47 @@ MUTANTS = {
 """,
         "is a second writer", "--groups"),
     "group_restart_lifts_fence": (
-        "state/commands/group_epochs.c",
+        "state/commands/groups/group_epochs.c",
         "if (group->handover != NULL && !group->handover->is_fenced) {",
         "if (group->handover != NULL) {",
         "without its latest write|latest write of .* is lost|a switchover has caused a conflict", "--groups"),
     "majority_early_ack": (
-        "storage/group_quorum.c",
+        "storage/groups/group_quorum.c",
         "if (receipt->through < ticket->stamp) {",
         "if (receipt->through + 1 < ticket->stamp) {",
         "although no majority has", "--majority"),
     "majority_counts_failed": (
-        "storage/group_quorum.c",
+        "storage/groups/group_quorum.c",
         "if (ticket->n_names == 0 || ticket->lowest > receipt->doubted) {",
         "if (true) {",
         "although no majority has stored it", "--majority"),
     "majority_stale_read": (
-        "state/commands/group_majority.c",
+        "state/commands/groups/group_majority.c",
         "FIELD_SET(ticket, stamp, state_group_head(txn, group->id) + 1);",
         "FIELD_SET(ticket, stamp, state_group_head(txn, group->id));",
         "although no majority has answered it", "--majority"),
     "majority_no_pull": (
-        "state/commands/group_epochs.c",
+        "state/commands/groups/group_epochs.c",
         "votes += peer->is_pulled && group_peer_counts(group, peer) ? 1 : 0;",
         "votes += group_peer_agrees(group, peer) && group_peer_counts(group, peer) ? 1 : 0;",
         LOST_WRITE, "--majority"),
     "majority_forgotten_write": (
-        "storage/group_quorum.c",
+        "storage/groups/group_quorum.c",
         "peer->has_is_recovering && !peer->is_recovering;",
         "peer->has_is_recovering;",
         LOST_WRITE, "--majority"),
     "majority_forgotten_promise": (
-        "storage/group_quorum.c",
+        "storage/groups/group_quorum.c",
         "group_peer_is_voter(group, peer) && peer->knows_promises;",
         "group_peer_is_voter(group, peer);",
         LOST_WRITE, "--majority"),
     "majority_no_suspects": (
-        "replication/group_page.c",
+        "replication/groups/group_page.c",
         "if (pending->ballot != NULL) {",
         "if (pending->ballot != NULL && false) {",
         LOST_WRITE, "--majority"),
     "majority_no_pre_vote": (
-        "replication/group_health.c",
+        "replication/groups/group_health.c",
         "return votes >= group_majority(scene->group->config);",
         "return votes >= 1;",
         "has caused a failover", "--majority"),

@@ -5,7 +5,7 @@
 #define TESTS_SIM_WORLD_SMALL_LIMITS_H
 
 #include "base/limits.h"
-#include "replication/group_page.h" /* its arrays keep the product's sizes */
+#include "replication/groups/group_page.h" /* its arrays keep the product's sizes */
 
 #include <stddef.h>
 

@@ -1,7 +1,7 @@
 #include "wan.h"
 
 #include "replication/compare.h"
-#include "replication/group_detector.h"
+#include "replication/groups/group_detector.h"
 #include "replication/inbound.h"
 #include "world.h"
 

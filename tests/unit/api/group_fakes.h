@@ -1,9 +1,9 @@
-/* Replaces storage/groups.c in programs that have no store. The region has no failover groups
- * unless a test fills `fake_groups`. */
+/* Replaces storage/groups/groups.c in programs that have no store. The region has no failover
+ * groups unless a test fills `fake_groups`. */
 #ifndef TESTS_UNIT_API_GROUP_FAKES_H
 #define TESTS_UNIT_API_GROUP_FAKES_H
 
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 /* The records belong to the test, so the release functions free nothing. */
 static struct {

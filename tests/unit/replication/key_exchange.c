@@ -9,7 +9,7 @@
 
 #include "replication/key_exchange.h"
 #include "state/commands/valid.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "storage/kms.h"
 #include "storage/txn.h"
 #include "storage/vault.h"

@@ -9,7 +9,7 @@
 
 #include "rotation/group_rules.h"
 
-#include "storage/group_functions.h"
+#include "storage/groups/group_functions.h"
 
 #define EAST                   "us-east-1"
 #define WEST                   "us-west-2"

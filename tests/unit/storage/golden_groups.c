@@ -2,7 +2,7 @@
 #include "tests/unit/storage/golden.h"
 #include "tests/unit/storage/scratch.h"
 
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "storage/state_rows.h"
 
 #define EAST "us-east-1"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 #include "tests/unit/storage/index.h"
 #include "tests/unit/storage/raw_rows.h"
 

@@ -6,7 +6,7 @@
 #include "api/access/access_target.h"
 #include "api/kms/op_kms_regions.h"
 #include "crypto/tls/tls.h"
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 #define ARN        "arn:aws:kms:" BENCH_REGION ":" BENCH_ACCOUNT ":"
 #define NOBODYS    "11111111-2222-4333-8444-555555555555"

@@ -11,7 +11,7 @@
 #include "state/commands/envelope.h"
 #include "storage/directory.h"
 #include "storage/grants.h"
-#include "storage/group_role.h"
+#include "storage/groups/group_role.h"
 #include "storage/overwritten.h"
 
 enum { GOLDEN_GROUP = 7 };

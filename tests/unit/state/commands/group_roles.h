@@ -5,7 +5,7 @@
 
 #include "tests/unit/state/commands/commands.h"
 
-#include "storage/groups.h"
+#include "storage/groups/groups.h"
 
 /* The machine's region is the only member. */
 static inline void machine_create_group(struct machine *m) {

@@ -1,0 +1,680 @@
+#include "api/admin/groups/group_checks.h"
+
+#include "api/admin/groups/group_options.h"
+#include "base/node_id.h"
+#include "model/secret_id.h"
+#include "model/stages.h"
+#include "rotation/managed.h"
+#include "state/commands/groups/group_valid.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
+#include "storage/groups/group_functions.h"
+#include "storage/groups/group_keys.h"
+#include "storage/kms_regions.h"
+#include "storage/vault.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    OBSTACLES_MAX = 100, /* listed by one member; the rest are only counted */
+    /* The distinct keys, and as many functions, that are checked in advance. A secret whose key is
+     * not among them still shows up as a failure of the first copy. */
+    NEEDS_MAX = 256,
+    /* A check reads every secret under the prefix. The primary's check and the others' must both
+     * fit into one request. */
+    CHECK_MS = LIMIT_ADMIN_MS / 2 - LIMIT_PEER_CONNECT_MS,
+};
+
+/* `document` is the group's configuration, and `region` is its primary. `needs` is a second
+ * configuration, whose mappings list what the primary's secrets use. The first name of such a
+ * mapping is the primary's, and one of the following names must exist in the member. */
+#define IN(X)                                                                                      \
+    IN_ID(X, id, F_NONE)                                                                           \
+    IN_REGION(X, F_REQ) IN_DOCUMENT(X) IN_TEXT(X, needs, F_UNTOLD, LIMIT_IDENTITY_DOCUMENT)
+OP_IN(IN)
+
+#define SHAPE_SELF struct group_obstacle
+DEFINE_SHAPE(group_obstacle, GROUP_OBSTACLE)
+
+/* `id` is set if the region is the primary of exactly this group already. The caller checks
+ * `level`, because an older release does not see the options in `document`. */
+#define OUT(X)                                                                                     \
+    OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
+    OUT_MEMBER(X, INT, count)                                                                      \
+    OUT_MEMBER(X, INT, secrets)                                                                    \
+    OUT_MEMBER(X, STR, needs)                                                                      \
+    OUT_MEMBER(X, BOOL, is_partial) OUT_MEMBER(X, STR, id) OUT_MEMBER(X, INT, level)
+OP_OUT(OUT)
+
+/* The check of this region. */
+struct member_check {
+    struct task *task;
+    struct out out;
+    Redoubt__GroupConfig needs; /* collected if this region is the primary */
+    char after[LIMIT_NAME + 1];
+    unsigned scanned;
+    size_t next_function;
+    enum errc code;
+    task_fn *then;
+};
+
+static void object(struct member_check *check, const char *reason) {
+    struct group_obstacle *items = check->out.obstacles.items;
+
+    check->out.count.value++;
+    if (check->out.obstacles.n < OBSTACLES_MAX) {
+        items[check->out.obstacles.n++] =
+            (struct group_obstacle){check->task->service->region, reason};
+    }
+}
+
+#define OBJECT(check, ...)                                                                         \
+    object(check, (check)->out.obstacles.n < OBSTACLES_MAX                                         \
+                      ? arena_printf((check)->task->arena, __VA_ARGS__)                            \
+                      : NULL)
+
+/* Returns the message of the task's error as the reason of an obstacle, and clears the error. */
+static const char *take_error(struct task *task) {
+    const char *reason = arena_strdup(task->arena, task->err->message);
+
+    *task->err = (struct err){.code = OK};
+    return reason;
+}
+
+static bool is_primary(const struct task *task) {
+    return strcmp(((const struct group_checks *)task->work)->primary, task->service->region) == 0;
+}
+
+/* --- The keys and functions that the other members need --- */
+
+static void need_add_name(struct arena *arena, Redoubt__GroupMapping *need, const char *region,
+                          const char *name) {
+    Redoubt__RegionalName *item =
+        need->n_names <= LIMIT_GROUP_KEY_HINTS ? arena_alloc(arena, sizeof(*item)) : NULL;
+
+    if (item != NULL) {
+        redoubt__regional_name__init(item);
+        item->region = op_lend(region);
+        item->name = arena_strdup(arena, name);
+        need->names[need->n_names] = item;
+        need->n_names += item->name != NULL ? 1 : 0;
+    }
+}
+
+static bool is_listed(Redoubt__GroupMapping *const *needs, size_t n, const char *region,
+                      const char *name) {
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(needs[i]->names[0]->name, name) == 0 &&
+            strcmp(needs[i]->names[0]->region, region) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns a new entry for `name` in the member `region`, or NULL if the list is full. */
+static Redoubt__GroupMapping *need_new(struct member_check *check, Redoubt__GroupMapping **needs,
+                                       size_t *n, const char *region, const char *name) {
+    struct arena *arena = check->task->arena;
+
+    if (*n == NEEDS_MAX) {
+        check->out.is_partial = op_bool(true);
+        return NULL;
+    }
+    Redoubt__GroupMapping *need = arena_alloc(arena, sizeof(*need));
+    Redoubt__RegionalName **names =
+        arena_alloc(arena, (LIMIT_GROUP_KEY_HINTS + 1) * sizeof(Redoubt__RegionalName *));
+    if (need == NULL || names == NULL) {
+        return NULL;
+    }
+    redoubt__group_mapping__init(need);
+    need->names = names;
+    need_add_name(arena, need, region, name);
+    return need->n_names > 0 ? (needs[(*n)++] = need) : NULL;
+}
+
+struct alias_search {
+    const struct task *task;
+    Redoubt__GroupMapping *need;
+    const char *key_id;
+};
+
+/* Adds the name that the key `name` of this region would have in the member. */
+static void add_key_hint(const struct alias_search *search, const char *name) {
+    const struct group_checks *checks = search->task->work;
+    const char *region = search->need->names[0]->region;
+    const char *mapped = group_key_mapped(checks->config, checks->primary, name, region);
+
+    if (mapped != NULL || kms_id_is_multi_region(name)) {
+        need_add_name(search->task->arena, search->need, region, mapped != NULL ? mapped : name);
+    }
+}
+
+static bool note_alias(void *arg, const char *alias, const char *key_id) {
+    const struct alias_search *search = arg;
+
+    if (strcmp(key_id, search->key_id) == 0) {
+        add_key_hint(search, alias);
+    }
+    return true;
+}
+
+/* Returns the id of the key that `name` means in this region, or NULL. */
+static const char *key_id_of(struct member_check *check, const char *name) {
+    const struct group_checks *checks = check->task->work;
+    const char *key = group_key_short(name);
+    char *key_id = NULL;
+
+    if (strncmp(key, "alias/", strlen("alias/")) != 0) {
+        return key;
+    }
+    const enum errc code = view_alias(check->task->view, checks->config->account, key, &key_id);
+    check->code = check->code == OK ? code : check->code;
+    key = key_id != NULL ? arena_strdup(check->task->arena, key_id) : NULL;
+    free(key_id);
+    return key;
+}
+
+/* Returns true if a caller has chosen a key for the secret's replica in `region`. */
+static bool has_chosen_key(struct member_check *check, const Redoubt__Secret *secret,
+                           const char *region) {
+    const struct group_checks *checks = check->task->work;
+    const Redoubt__GroupReplica *replica = grouped_replica(secret->group, region);
+    Redoubt__Link *link = NULL;
+    const enum errc code =
+        view_link(check->task->view, checks->config->account, secret->name, region, &link);
+    const bool has_key = (link != NULL && link->kms_key_id != NULL) ||
+                         (replica != NULL && replica->kms_key_id != NULL);
+
+    check->code = check->code == OK ? code : check->code;
+    redoubt__link__free_unpacked(link, NULL);
+    return has_key;
+}
+
+static void need_key(struct member_check *check, const Redoubt__Secret *secret,
+                     const char *region) {
+    const struct task *task = check->task;
+    const struct group_checks *checks = task->work;
+    const char *key = kms_key_or_default(secret->kms_key_id);
+    struct alias_search search = {.task = task};
+
+    if (key == NULL || is_listed(check->needs.keys, check->needs.n_keys, region, key) ||
+        has_chosen_key(check, secret, region)) {
+        return;
+    }
+    search.need = need_new(check, check->needs.keys, &check->needs.n_keys, region, key);
+    if (search.need == NULL) {
+        return;
+    }
+    Redoubt__RegionalName named = {.region = op_lend(checks->primary), .name = op_lend(key)};
+    const Redoubt__Grouped ungrouped = {.key = &named};
+    const Redoubt__Grouped *grouped = secret->group != NULL ? secret->group : &ungrouped;
+    const char *there = NULL;
+
+    search.key_id = key_id_of(check, key);
+    if (group_key_in(checks->config, grouped, region, &there) && there != NULL) {
+        need_add_name(task->arena, search.need, region, there);
+        if (!group_key_is_implied(grouped, region, there)) {
+            return;
+        }
+    }
+    if (search.key_id != NULL && check->code == OK) {
+        add_key_hint(&search, search.key_id);
+        check->code = view_each_alias(task->view, checks->config->account, "", note_alias, &search);
+    }
+}
+
+static void need_function(struct member_check *check, const Redoubt__Rotation *rotation,
+                          const char *region) {
+    struct arena *arena = check->task->arena;
+    Redoubt__GroupMapping *need =
+        rotation != NULL && rotation->enabled && rotation->function_arn != NULL &&
+                !managed_is(rotation->function_arn) && /* every node has the built-in rotations */
+                !is_listed(check->needs.functions, check->needs.n_functions, region,
+                           rotation->function_arn)
+            ? need_new(check, check->needs.functions, &check->needs.n_functions, region,
+                       rotation->function_arn)
+            : NULL;
+    const struct group_checks *checks = check->task->work;
+    char room[FUNCTION_ARN_ROOM];
+
+    if (need != NULL) {
+        need_add_name(arena, need, region,
+                      group_function_in(checks->config, rotation->function_arn, region, room));
+    }
+}
+
+static bool is_checked(const struct group_checks *checks, const char *region) {
+    return strcmp(region, checks->primary) != 0 &&
+           (checks->newcomer == NULL || strcmp(region, checks->newcomer) == 0);
+}
+
+/* --- The secrets under the prefix --- */
+
+static void check_secret_of_member(struct member_check *check, const Redoubt__Secret *secret) {
+    const struct group_checks *checks = check->task->work;
+    const char *here = check->task->service->region;
+    Redoubt__Link *link = NULL;
+
+    check->code =
+        view_link(check->task->view, checks->config->account, secret->name, checks->primary, &link);
+    if (link != NULL) {
+        OBJECT(check,
+               "The primary of the secret %s is in %s. Move the secret to %s, or choose %s as the "
+               "group's primary.",
+               secret->name, here, checks->primary, here);
+    } else {
+        OBJECT(check,
+               "%s has a secret of its own named %s, and only %s may create the group's secrets. "
+               "Delete that secret, move it to %s, or choose another prefix.",
+               here, secret->name, checks->primary, checks->primary);
+    }
+    redoubt__link__free_unpacked(link, NULL);
+}
+
+/* UpdateSecret leaves a value under its former key if the caller may not decrypt it. The members
+ * would store that value under the key that this caller has chosen. An alias is exempt, because
+ * moving it to a new key is the ordinary way to rotate a key by hand. */
+static void check_current_key(struct member_check *check, const Redoubt__Secret *secret) {
+    const struct group_checks *checks = check->task->work;
+    const Redoubt__Version *current = version_labelled(secret, STAGE_CURRENT);
+    const char *name = kms_key_or_default(secret->kms_key_id);
+    AUTO(text_release) char *key_id = NULL;
+    struct err ignored;
+
+    if (current == NULL || current->key_id == NULL || secret->group != NULL ||
+        (name != NULL && strncmp(group_key_short(name), "alias/", strlen("alias/")) == 0) ||
+        vault_resolve_any_key(check->task->view, checks->config->account, name, &key_id,
+                              &ignored) != OK) {
+        return;
+    }
+    bool is_under_key = strcmp(current->key_id, key_id) == 0;
+
+    for (size_t i = 0; !is_under_key && i < current->n_other_key_ids; i++) {
+        is_under_key = strcmp(current->other_key_ids[i], key_id) == 0;
+    }
+    if (!is_under_key) {
+        OBJECT(check,
+               "The current value of %s is under the KMS key %s, but the secret names another key. "
+               "Call UpdateSecret with the right KmsKeyId, as a user who may decrypt the value.",
+               secret->name, current->key_id);
+    }
+}
+
+static bool check_secret(void *arg, const Redoubt__Secret *secret) {
+    struct member_check *check = arg;
+    const struct group_checks *checks = check->task->work;
+    const bool is_own =
+        secret->group != NULL || (secret->replica_of == NULL && secret->account_origin == NULL);
+
+    if (is_own && is_primary(check->task)) {
+        check->out.secrets.value++;
+        check_current_key(check, secret);
+        for (size_t i = 0; i < checks->config->n_members; i++) {
+            const char *region = checks->config->members[i]->region;
+
+            if (is_checked(checks, region)) {
+                need_key(check, secret, region);
+                need_function(check, secret->rotation, region);
+            }
+        }
+    } else if (is_own && secret->group == NULL) {
+        check_secret_of_member(check, secret);
+    }
+    (void)snprintf(check->after, sizeof(check->after), "%s", secret->name);
+    return check->code == OK && ++check->scanned < LIMIT_LIST_SCAN;
+}
+
+/* --- A member's keys and functions --- */
+
+static bool has_usable_key(struct member_check *check, const char *name) {
+    const struct group_checks *checks = check->task->work;
+    const char *key_id = key_id_of(check, name);
+    Redoubt__Key *key = NULL;
+
+    if (key_id != NULL && check->code == OK) {
+        check->code = view_key(check->task->view, checks->config->account, key_id, &key);
+    }
+    const bool is_usable = key != NULL && key->state == REDOUBT__KEY_STATE__KEY_ENABLED;
+    redoubt__key__free_unpacked(key, NULL);
+    return is_usable;
+}
+
+static bool is_needed_here(const struct task *task, const Redoubt__GroupMapping *need) {
+    return need->n_names > 0 && strcmp(need->names[0]->region, task->service->region) == 0;
+}
+
+static void check_key(struct member_check *check, const Redoubt__GroupMapping *need) {
+    const struct group_checks *checks = check->task->work;
+
+    for (size_t i = 1; i < need->n_names; i++) {
+        if (has_usable_key(check, need->names[i]->name)) {
+            return;
+        }
+    }
+    OBJECT(check,
+           "Secrets in %s use the KMS key %s, and %s has no enabled key %s%s. %s with --map-key.",
+           checks->primary, need->names[0]->name, need->names[0]->region,
+           need->n_names > 1 ? "named " : "for them", need->n_names > 1 ? need->names[1]->name : "",
+           need->n_names > 1 ? "Create that key, or map another one" : "Map a key of that region");
+}
+
+static task_fn probe_next_function;
+
+static enum errc function_probed(struct task *task) {
+    const struct group_checks *checks = task->work;
+    struct member_check *check = checks->here;
+
+    if (task->probe.code != OK) {
+        OBJECT(check,
+               "Secrets in %s are rotated by %s, and %s cannot call %s. Provide that function, or "
+               "map the functions with --map-function.",
+               checks->primary, checks->needs->functions[check->next_function]->names[0]->name,
+               task->service->region, task->probe.name.arn);
+    }
+    check->next_function++;
+    return probe_next_function(task);
+}
+
+static enum errc probe_next_function(struct task *task) {
+    const struct group_checks *checks = task->work;
+    struct member_check *check = checks->here;
+
+    for (; check->next_function < checks->needs->n_functions; check->next_function++) {
+        const Redoubt__GroupMapping *need = checks->needs->functions[check->next_function];
+
+        if (is_needed_here(task, need) && need->n_names > 1) {
+            return task_probe(task, checks->config->account, need->names[1]->name, function_probed);
+        }
+    }
+    return task->arena->failed ? ERR_NO_MEMORY : check->then(task);
+}
+
+/* --- The check of this region --- */
+
+static enum errc scan_secrets(struct task *task) {
+    const struct group_checks *checks = task->work;
+    struct member_check *check = checks->here;
+    char after[LIMIT_NAME + 1];
+
+    memcpy(after, check->after, sizeof(after));
+    check->scanned = 0;
+    const enum errc code = view_each_prefixed(task->view, checks->config->account,
+                                              checks->config->prefix, after, check_secret, check);
+    if (code == OK && check->code == OK && check->scanned == LIMIT_LIST_SCAN) {
+        return task_pause(task, 0, scan_secrets);
+    }
+    for (size_t i = 0; i < checks->needs->n_keys; i++) {
+        if (is_needed_here(task, checks->needs->keys[i])) {
+            check_key(check, checks->needs->keys[i]);
+        }
+    }
+    if (code != OK || check->code != OK) {
+        return code != OK ? code : check->code;
+    }
+    check->out.needs = is_primary(task) ? op_pack(task->arena, &check->needs.base) : NULL;
+    return probe_next_function(task);
+}
+
+/* Returns true if an earlier run of the same command has created `other`. */
+static bool is_repetition(struct task *task, const Redoubt__Group *other) {
+    const struct group_checks *checks = task->work;
+    Redoubt__GroupConfig wanted = *checks->config;
+    bool is_equal = checks->id == 0 && is_primary(task) &&
+                    group_is_led_by(other, checks->primary) &&
+                    wanted.n_members == other->config->n_members;
+
+    for (size_t i = 0; is_equal && i < wanted.n_members; i++) {
+        is_equal = group_find_member(other->config, wanted.members[i]->region) != NULL;
+    }
+    wanted.members = other->config->members;
+    wanted.version = other->config->version;
+    wanted.created_ms = other->config->created_ms;
+    const char *asked = is_equal ? op_pack(task->arena, &wanted.base) : NULL;
+    const char *stored = op_pack(task->arena, &other->config->base);
+    return asked != NULL && stored != NULL && strcmp(asked, stored) == 0;
+}
+
+static void check_region(struct member_check *check, const Redoubt__Groups *groups) {
+    struct task *task = check->task;
+    const struct group_checks *checks = task->work;
+    const char *here = task->service->region;
+    const Redoubt__Group *other = groups_find_overlap(groups, checks->config);
+
+    if (task_status(task)->level < LEVEL_OF_GROUPS) {
+        OBJECT(check,
+               "%s is at level %u, and failover groups need level %d. Run `redoubt node "
+               "raise-level` in that region.",
+               here, task->status.level, LEVEL_OF_GROUPS);
+    }
+    for (size_t i = 0; i < checks->config->n_members; i++) {
+        const char *region = checks->config->members[i]->region;
+
+        if (strcmp(region, here) != 0 && group_require_trust(task, region) != OK) {
+            object(check, take_error(task));
+        }
+    }
+    if (other != NULL && other->is_leaving) {
+        OBJECT(check, "%s is still leaving the group %s. Try again in a moment.", here,
+               other->config->name);
+    } else if (other != NULL && is_repetition(task, other)) {
+        check->out.id = arena_printf(task->arena, "%016" PRIx64, other->id);
+    } else if (other != NULL && other->id != checks->id) {
+        OBJECT(check,
+               "The group overlaps the group %s of %s (account %s, prefix \"%s\"). Choose another "
+               "name or prefix.",
+               other->config->name, here, other->config->account, other->config->prefix);
+    } else if (other == NULL && groups != NULL && groups->n_items >= LIMIT_GROUPS) {
+        OBJECT(check, "%s is a member of %d groups, which is the limit. Delete one of them.", here,
+               LIMIT_GROUPS);
+    }
+}
+
+static enum errc check_here(struct task *task, task_fn *then) {
+    struct group_checks *checks = task->work;
+    struct member_check *check = checks->here = arena_alloc(task->arena, sizeof(*check));
+    Redoubt__Groups *groups = NULL;
+    enum errc code = group_read_all(task, &groups);
+
+    if (code != OK || check == NULL) {
+        return code != OK ? code : ERR_NO_MEMORY;
+    }
+    *check = (struct member_check){.task = task,
+                                   .out = {.count = op_int(0),
+                                           .secrets = op_int(0),
+                                           .level = op_int(task_status(task)->level)},
+                                   .then = then};
+    redoubt__group_config__init(&check->needs);
+    check->needs.keys = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
+    check->needs.functions = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
+    code = admin_list_new(task, &check->out.obstacles, &group_obstacle_shape, OBSTACLES_MAX);
+    if (code != OK) {
+        return code;
+    }
+    check_region(check, groups);
+    return scan_secrets(task);
+}
+
+static const Redoubt__GroupConfig no_needs = REDOUBT__GROUP_CONFIG__INIT;
+
+static bool needs_are_readable(Redoubt__GroupMapping *const *needs, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        for (size_t k = 0; k < needs[i]->n_names; k++) {
+            if (needs[i]->names[k]->region == NULL || needs[i]->names[k]->name == NULL) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static const Redoubt__GroupConfig *needs_of(struct task *task, const char *text) {
+    const Redoubt__GroupConfig *needs =
+        op_unpack(task->arena, &redoubt__group_config__descriptor, text);
+
+    return needs != NULL && needs_are_readable(needs->keys, needs->n_keys) &&
+                   needs_are_readable(needs->functions, needs->n_functions)
+               ? needs
+               : &no_needs;
+}
+
+static enum errc reply_checked(struct task *task) {
+    *(struct out *)task->out = ((const struct group_checks *)task->work)->here->out;
+    return OK;
+}
+
+static enum errc check_group_member(struct task *task) {
+    const struct in *in = task->in;
+    struct group_checks *checks = task_work_new(task, sizeof(*checks), NULL);
+
+    if (checks == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    checks->id = admin_id(in->id);
+    checks->config = op_unpack(task->arena, &redoubt__group_config__descriptor, in->document);
+    checks->primary = in->region;
+    checks->needs = needs_of(task, in->needs);
+    if (!group_config_is_valid(checks->config) || !region_name_is_valid(in->region)) {
+        return err_set(task->err, ERR_MALFORMED, "\"document\" must be a group's configuration.");
+    }
+    return check_here(task, reply_checked);
+}
+
+const struct op op_admin_check_group_member = {
+    ADMIN_OP(READ, "CheckGroupMember", "POST /v1/groups/check", VIA_PEER),
+    .summary = "List the obstacles to this region's membership in a failover group",
+    .in = &in_shape,
+    .out = &out_shape,
+    .admin.site = RUNS_HERE,
+    .admin.run = check_group_member,
+};
+
+/* --- The check of all members --- */
+
+static void collect(struct task *task, const struct out *out) {
+    struct group_checks *checks = task->work;
+    struct group_obstacle *items = checks->obstacles.items;
+
+    for (size_t i = 0; i < out->obstacles.n && i < OBSTACLES_MAX; i++) {
+        items[checks->obstacles.n++] = ((const struct group_obstacle *)out->obstacles.items)[i];
+    }
+    checks->n_obstacles += out->count.value;
+    checks->is_partial = checks->is_partial || out->is_partial.value;
+    if (out->id != NULL) {
+        checks->id = admin_id(out->id);
+        checks->exists = true;
+    }
+    if (out->needs != NULL) {
+        checks->needs = needs_of(task, out->needs);
+        checks->n_secrets = out->secrets.value;
+    }
+}
+
+static void collect_failure(struct task *task, const char *region, const char *reason) {
+    struct group_obstacle obstacle = {region, reason};
+
+    collect(task, &(struct out){.obstacles = {.items = &obstacle, .n = 1}, .count = op_int(1)});
+}
+
+const char *group_level_obstacle(struct task *task, const char *region) {
+    return arena_printf(task->arena,
+                        "%s is below level %d, which --acks majority and --prefer need in every "
+                        "member. Upgrade that region, and run `redoubt node raise-level` in it.",
+                        region, LEVEL_OF_MAJORITIES);
+}
+
+static void collect_member(struct task *task, const char *region, const struct out *out) {
+    const struct group_checks *checks = task->work;
+
+    collect(task, out);
+    if (group_options_are_used(checks->config) && out->level.value < LEVEL_OF_MAJORITIES) {
+        collect_failure(task, region, group_level_obstacle(task, region));
+    }
+}
+
+static void collect_calls(struct task *task) {
+    const struct group_survey *survey = task->work;
+
+    for (size_t i = 0; i < survey->n_calls; i++) {
+        const struct peer_call *call = survey->calls[i];
+        struct out out = {.needs = NULL};
+
+        if (group_call_read(task, call, &out_shape, &out)) {
+            collect_member(task, call->region, &out);
+        } else {
+            collect_failure(task, call->region,
+                            group_call_outcome(task, call) != OK
+                                ? take_error(task)
+                                : "The region's answer cannot be read.");
+        }
+    }
+}
+
+static void add_call(struct task *task, const char *region) {
+    struct group_checks *checks = task->work;
+    char id[NODE_ID_TEXT + 1];
+    const struct in in = {.id = checks->id != 0 ? node_id_text(checks->id, id) : NULL,
+                          .region = checks->primary,
+                          .document = op_pack(task->arena, &checks->config->base),
+                          .needs = op_pack(task->arena, &checks->needs->base)};
+    const struct task_call spec = {
+        .region = region, .op = &op_admin_check_group_member, .in = &in, .timeout_ms = CHECK_MS};
+    /* In this case check_region reports every member that is not trusted. */
+    const bool is_reported = group_find_member(checks->config, task->service->region) != NULL &&
+                             (is_primary(task) || is_checked(checks, task->service->region));
+
+    if (group_trusts(task->service, region)) {
+        checks->survey.calls[checks->survey.n_calls++] = task_call_new(task, &spec);
+    } else if (!is_reported && group_require_trust(task, region) != OK) {
+        collect_failure(task, region, take_error(task));
+    }
+}
+
+static enum errc others_checked(struct task *task) {
+    collect_calls(task);
+    return task->arena->failed ? ERR_NO_MEMORY : ((struct group_checks *)task->work)->then(task);
+}
+
+static enum errc check_others(struct task *task) {
+    struct group_checks *checks = task->work;
+
+    if (checks->here != NULL) {
+        collect_member(task, task->service->region, &checks->here->out);
+    }
+    checks->survey.n_calls = 0;
+    for (size_t i = 0; i < checks->config->n_members; i++) {
+        const char *region = checks->config->members[i]->region;
+
+        if (is_checked(checks, region) && strcmp(region, task->service->region) != 0) {
+            add_call(task, region);
+        }
+    }
+    return task_call_all(task, checks->survey.calls, checks->survey.n_calls, others_checked);
+}
+
+static enum errc primary_checked(struct task *task) {
+    const struct group_checks *checks = task->work;
+    const char *here = task->service->region;
+
+    collect_calls(task);
+    return group_find_member(checks->config, here) != NULL && is_checked(checks, here)
+               ? check_here(task, check_others)
+               : check_others(task);
+}
+
+enum errc group_checks_run(struct task *task, task_fn *then) {
+    struct group_checks *checks = task->work;
+    const enum errc code = admin_list_new(task, &checks->obstacles, &group_obstacle_shape,
+                                          (size_t)LIMIT_GROUP_MEMBERS * (OBSTACLES_MAX + 1));
+
+    checks->then = then;
+    checks->needs = &no_needs;
+    checks->survey.n_calls = 0;
+    if (code != OK || is_primary(task)) {
+        return code != OK ? code : check_here(task, check_others);
+    }
+    add_call(task, checks->primary);
+    return task_call_all(task, checks->survey.calls, checks->survey.n_calls, primary_checked);
+}

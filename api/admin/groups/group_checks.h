@@ -1,0 +1,43 @@
+/* Finds the obstacles to a new failover group, or to a new member of a group.
+ *
+ * The primary is checked first. It lists the KMS keys and rotation functions that its secrets use.
+ * The other members then check in parallel that they have these, and that no name clashes. */
+#ifndef API_ADMIN_GROUPS_GROUP_CHECKS_H
+#define API_ADMIN_GROUPS_GROUP_CHECKS_H
+
+#include "api/admin/groups/group_survey.h"
+
+#define GROUP_OBSTACLE(X) OUT_MEMBER(X, STR, region) OUT_MEMBER(X, STR, reason)
+DECLARE_SHAPE_STRUCT(group_obstacle, GROUP_OBSTACLE)
+extern const struct shape group_obstacle_shape;
+
+struct member_check;
+
+/* This struct must be task->work. */
+struct group_checks {
+    struct group_survey survey;
+
+    /* The caller sets these members. */
+    uint64_t id; /* 0 for a new group */
+    Redoubt__GroupConfig *config;
+    const char *primary;
+    const char *newcomer; /* the member that is added to a group; NULL for a new group */
+
+    struct shape_list obstacles; /* Each member contributes only its first obstacles. */
+    int64_t n_obstacles;
+    int64_t n_secrets; /* under the prefix, in the primary */
+    bool is_partial;   /* the secrets use more keys or functions than were checked */
+    bool exists;       /* the primary has exactly this group already, and `id` is now its id */
+
+    const Redoubt__GroupConfig *needs;
+    struct member_check *here;
+    task_fn *then;
+};
+
+MUSTCHECK enum errc group_checks_run(struct task *task, task_fn *then);
+
+/* Returns the obstacle that a region is below the level of the group's options. The text lives as
+ * long as the request. */
+const char *group_level_obstacle(struct task *task, const char *region);
+
+#endif

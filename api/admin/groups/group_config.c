@@ -1,0 +1,700 @@
+/* Creates, updates and deletes failover groups (docs/failover-groups.md). */
+#include "api/admin/groups/group_checks.h"
+#include "api/admin/groups/group_options.h"
+#include "api/admin_effects.h"
+#include "model/secret_id.h"
+#include "state/commands/groups/group_valid.h"
+#include "storage/groups/group_quorum.h"
+
+enum {
+    MAPPINGS_TEXT = 8192,         /* both kinds fit into one request; an update can add more */
+    MAJORITY_WAIT_MS = 20 * 1000, /* leaves time for two surveys within LIMIT_ADMIN_MS */
+};
+
+/* `regions` is "A,B,C". A mapping is "REGION=NAME,REGION=NAME", and spaces separate mappings. In
+ * an update, a mapping replaces those with which it shares a pair. A single pair only removes. */
+#define MAPPINGS_IN(X)                                                                             \
+    IN_TEXT(X, keys, F_NONE, MAPPINGS_TEXT) IN_TEXT(X, functions, F_NONE, MAPPINGS_TEXT)
+#define NEW_IN(X)                                                                                  \
+    IN_TEXT(X, regions, F_REQ, GROUP_REGIONS_TEXT)                                                 \
+    IN_ACCOUNT(X) IN_TEXT(X, prefix, F_NONE, LIMIT_NAME)
+#define MEMBER_IN(X)                                                                               \
+    IN_TEXT(X, add_region, F_NONE, LIMIT_REGION_NAME)                                              \
+    IN_TEXT(X, remove_region, F_NONE, LIMIT_REGION_NAME)
+#define CREATE_IN(X)                                                                               \
+    IN_GROUP(X, F_REQ) NEW_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
+#define UPDATE_IN(X)                                                                               \
+    IN_GROUP(X, F_REQ) MEMBER_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
+#define DELETE_IN(X) IN_GROUP(X, F_REQ) IN_FORCE(X)
+#define IN(X)        CREATE_IN(X) MEMBER_IN(X) IN_FORCE(X)
+DECLARE_SHAPE_STRUCT(in, IN)
+OP_IN_SUBSET(create, CREATE_IN)
+OP_IN_SUBSET(update, UPDATE_IN)
+OP_IN_SUBSET(delete, DELETE_IN)
+
+/* `obstacle_count` also counts the obstacles that are not listed. `is_partial` means that the
+ * secrets use more keys or functions than were checked. `turned_off` lists the options that the
+ * change turns off although the request does not name them. */
+#define NAMED_OUT(X) OUT_MEMBER(X, STR, group) OUT_MEMBER(X, STR, primary)
+#define CHANGED_OUT(X)                                                                             \
+    NAMED_OUT(X)                                                                                   \
+    OUT_MEMBER(X, BOOL, is_changed)                                                                \
+    OUT_MEMBER(X, INT, secrets)                                                                    \
+    OUT_MEMBER(X, BOOL, is_partial)                                                                \
+    OUT_MEMBER(X, INT, obstacle_count)                                                             \
+    OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
+    GROUP_OPTIONS_OUT(X) OUT_MEMBER(X, STRS, turned_off)
+#define DELETED_OUT(X) NAMED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
+#define OUT(X)         CHANGED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
+DECLARE_SHAPE_STRUCT(out, OUT)
+OP_OUT_SUBSET(changed, CHANGED_OUT)
+OP_OUT_SUBSET(deleted, DELETED_OUT)
+
+/* The work of these operations. */
+struct change {
+    struct group_checks checks;
+    const Redoubt__GroupConfig *before; /* NULL for a new group */
+    const char *turned_off[2];
+    uint64_t stamp, until_ms; /* a majority has to reach this stamp before this time */
+};
+
+/* --- Building a configuration --- */
+
+/* Returns a copy of `base` whose arrays have room for the limits. `base` may be NULL. */
+static Redoubt__GroupConfig *config_new(struct task *task, const Redoubt__GroupConfig *base) {
+    static const Redoubt__GroupConfig empty = REDOUBT__GROUP_CONFIG__INIT;
+    struct {
+        Redoubt__GroupConfig config;
+        Redoubt__GroupMember *members[LIMIT_GROUP_MEMBERS];
+        Redoubt__GroupMapping *keys[LIMIT_GROUP_MAPPINGS], *functions[LIMIT_GROUP_MAPPINGS];
+    } *room = arena_alloc(task->arena, sizeof(*room));
+
+    base = base != NULL ? base : &empty;
+    if (room == NULL || base->n_keys > LIMIT_GROUP_MAPPINGS ||
+        base->n_functions > LIMIT_GROUP_MAPPINGS) {
+        return NULL;
+    }
+    room->config = *base;
+    room->config.members = room->members;
+    room->config.keys = room->keys;
+    room->config.functions = room->functions;
+    for (size_t i = 0; i < base->n_members; i++) {
+        room->members[i] = base->members[i];
+    }
+    for (size_t i = 0; i < base->n_keys; i++) {
+        room->keys[i] = base->keys[i];
+    }
+    for (size_t i = 0; i < base->n_functions; i++) {
+        room->functions[i] = base->functions[i];
+    }
+    return &room->config;
+}
+
+static enum errc add_member(struct task *task, Redoubt__GroupConfig *config, const char *region) {
+    Redoubt__GroupMember *member = arena_alloc(task->arena, sizeof(*member));
+
+    if (member == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (!region_name_is_valid(region) || group_find_member(config, region) != NULL) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "\"%s\" is not the name of a region, or is named twice. List the members "
+                       "as in us-east-1,eu-west-1.",
+                       region);
+    }
+    if (config->n_members == LIMIT_GROUP_MEMBERS) {
+        return err_set(task->err, ERR_LIMIT_EXCEEDED, "A failover group has at most %d members.",
+                       LIMIT_GROUP_MEMBERS);
+    }
+    redoubt__group_member__init(member);
+    member->region = op_lend(region);
+    member->has_is_joining = member->is_joining = config->n_members > 0;
+    config->members[config->n_members++] = member;
+    return OK;
+}
+
+static const Redoubt__RegionalName *name_in(const Redoubt__GroupMapping *mapping,
+                                            const char *region) {
+    for (size_t i = 0; i < mapping->n_names; i++) {
+        if (strcmp(mapping->names[i]->region, region) == 0) {
+            return mapping->names[i];
+        }
+    }
+    return NULL;
+}
+
+/* Splits `text` in place. */
+static enum errc read_mapping(struct task *task, const Redoubt__GroupConfig *config, char *text,
+                              Redoubt__GroupMapping **ret) {
+    struct {
+        Redoubt__GroupMapping mapping;
+        Redoubt__RegionalName names[LIMIT_GROUP_MEMBERS], *pointers[LIMIT_GROUP_MEMBERS];
+    } *room = arena_alloc(task->arena, sizeof(*room));
+
+    if (room == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    redoubt__group_mapping__init(&room->mapping);
+    room->mapping.names = room->pointers;
+    for (char *name = strsep(&text, ","); name != NULL; name = strsep(&text, ",")) {
+        char *region = strsep(&name, "=");
+
+        if (name == NULL || name[0] == '\0' || strlen(name) > LIMIT_GROUP_MAPPED_NAME ||
+            group_find_member(config, region) == NULL || name_in(&room->mapping, region) != NULL) {
+            return err_set(task->err, ERR_INVALID_PARAMETER,
+                           "A mapping is invalid at \"%s\". Write it as REGION=NAME,REGION=NAME, "
+                           "and name each member of the group at most once.",
+                           region);
+        }
+        Redoubt__RegionalName *item = &room->names[room->mapping.n_names];
+        redoubt__regional_name__init(item);
+        item->region = region;
+        item->name = name;
+        room->pointers[room->mapping.n_names++] = item;
+    }
+    *ret = &room->mapping;
+    return OK;
+}
+
+static bool mappings_intersect(const Redoubt__GroupMapping *a, const Redoubt__GroupMapping *b) {
+    for (size_t i = 0; i < a->n_names; i++) {
+        const Redoubt__RegionalName *other = name_in(b, a->names[i]->region);
+
+        if (other != NULL && strcmp(other->name, a->names[i]->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum errc merge_mappings(struct task *task, const Redoubt__GroupConfig *config,
+                                const char *given, Redoubt__GroupMapping **items, size_t *n) {
+    char *text = arena_strdup(task->arena, given);
+
+    for (char *word = strsep(&text, " "); word != NULL; word = strsep(&text, " ")) {
+        Redoubt__GroupMapping *mapping = NULL;
+        const enum errc code = word[0] != '\0' ? read_mapping(task, config, word, &mapping) : OK;
+        const size_t before = *n;
+
+        if (code != OK) {
+            return code;
+        }
+        if (mapping == NULL) {
+            continue;
+        }
+        *n = 0;
+        for (size_t i = 0; i < before; i++) {
+            if (!mappings_intersect(mapping, items[i])) {
+                items[(*n)++] = items[i];
+            }
+        }
+        if (mapping->n_names == 1 && *n == before) {
+            return err_set(task->err, ERR_INVALID_PARAMETER,
+                           "No mapping has %s=%s. A new mapping needs at least two regions.",
+                           mapping->names[0]->region, mapping->names[0]->name);
+        }
+        if (*n == LIMIT_GROUP_MAPPINGS) {
+            return err_set(task->err, ERR_LIMIT_EXCEEDED,
+                           "A failover group maps at most %d keys and as many functions. Use the "
+                           "same aliases and names in all regions instead.",
+                           LIMIT_GROUP_MAPPINGS);
+        }
+        if (mapping->n_names > 1) {
+            items[(*n)++] = mapping;
+        }
+    }
+    return op_done(task->context);
+}
+
+static enum errc merge_all_mappings(struct task *task, Redoubt__GroupConfig *config) {
+    const struct in *in = task->in;
+    const enum errc code = merge_mappings(task, config, in->keys, config->keys, &config->n_keys);
+
+    return code == OK ? merge_mappings(task, config, in->functions, config->functions,
+                                       &config->n_functions)
+                      : code;
+}
+
+/* Removes a region from the mappings, and drops the mappings that then have a single name. */
+static void unmap_region(struct task *task, const char *region, Redoubt__GroupMapping **items,
+                         size_t *n) {
+    const size_t before = *n;
+
+    *n = 0;
+    for (size_t i = 0; i < before; i++) {
+        Redoubt__GroupMapping *copy = op_unpack(task->arena, &redoubt__group_mapping__descriptor,
+                                                op_pack(task->arena, &items[i]->base));
+        size_t kept = 0;
+
+        for (size_t k = 0; copy != NULL && k < copy->n_names; k++) {
+            if (strcmp(copy->names[k]->region, region) != 0) {
+                copy->names[kept++] = copy->names[k];
+            }
+        }
+        if (kept > 1) {
+            copy->n_names = kept;
+            items[(*n)++] = copy;
+        }
+    }
+}
+
+static struct group_options_in options_of(const struct in *in) {
+    return (struct group_options_in){.acks = in->acks,
+                                     .automatic = in->automatic,
+                                     .preferred = in->preferred,
+                                     .reads = in->reads};
+}
+
+/* Applies the request's mappings and options. The configuration must have its final members. */
+static enum errc complete_config(struct task *task, Redoubt__GroupConfig *config) {
+    const struct group_options_in options = options_of(task->in);
+    const enum errc code = merge_all_mappings(task, config);
+
+    return code == OK ? group_options_apply(&options, task->arena, config, task->err) : code;
+}
+
+/* --- Waiting for a majority --- */
+
+/* Returns true if a majority has the primary's configuration, and all changes up to `stamp`. */
+static bool majority_is_current(const struct member_state *primary, uint64_t stamp) {
+    const Redoubt__Group *group = primary->group;
+    size_t n = 1;
+
+    for (size_t i = 0; i < primary->log->n_peers; i++) {
+        const Redoubt__GroupPeer *peer = primary->log->peers[i];
+        const bool is_current = group_peer_counts(group, peer) && group_peer_agrees(group, peer) &&
+                                peer->version == group->config->version &&
+                                peer->complete >= stamp && peer->pending == 0;
+
+        n += is_current ? 1 : 0;
+    }
+    return n >= group_majority(group->config);
+}
+
+static task_fn poll_majority;
+
+static enum errc majority_polled(struct task *task) {
+    struct change *change = task->work;
+    const struct group_survey *survey = task->work;
+    const struct member_state *primary = group_survey_state(survey, survey->newest->epoch->region);
+
+    if (group_survey_is_led_by(survey, primary->region) && !primary->log->has_scan &&
+        primary->group->config->acks_majority) {
+        change->stamp = change->stamp != 0 ? change->stamp : primary->own->cursor;
+        if (majority_is_current(primary, change->stamp)) {
+            return OK;
+        }
+    }
+    if (world_mono_ms(task->service->world) >= change->until_ms) {
+        return err_set(
+            task->err, ERR_UNAVAILABLE,
+            "The change is saved, but a majority of the group %s does not have it and "
+            "all earlier writes yet. A failover could still lose them. To go on waiting, "
+            "run: redoubt failover-group update %s --acks majority",
+            survey->name, survey->name);
+    }
+    return task_pause(task, GROUP_POLL_MS, poll_majority);
+}
+
+static enum errc poll_majority(struct task *task) {
+    return group_survey_run(task, majority_polled);
+}
+
+/* --- Committing a configuration --- */
+
+/* `in` must be an update. A removed member may have been the only one besides the primary that has
+ * some writes. */
+static bool changes_majority(const struct in *in, const Redoubt__GroupConfig *config) {
+    return strcmp(in->acks, "majority") == 0 ||
+           (in->remove_region[0] != '\0' && config->acks_majority);
+}
+
+static enum errc reply_changed(struct task *task) {
+    struct change *change = task->work;
+
+    ((struct out *)task->out)->is_changed = op_bool(true);
+    /* The other members of a new group are still joining, so its caller waits for their copies. */
+    if (change->before == NULL || !changes_majority(task->in, change->checks.config)) {
+        return OK;
+    }
+    change->until_ms = world_mono_ms(task->service->world) + MAJORITY_WAIT_MS;
+    change->checks.survey.timeout_ms = GROUP_PROBE_MS;
+    change->checks.survey.awaited = change->checks.primary;
+    return poll_majority(task);
+}
+
+static struct str_list list_turned_off(struct task *task) {
+    const struct in *in = task->in;
+    struct change *change = task->work;
+    struct str_list list = {.present = true, .items = change->turned_off};
+
+    if (change->before != NULL && !change->checks.config->acks_majority) {
+        if (change->before->is_automatic && !in->automatic.present) {
+            list.items[list.n++] = "automatic";
+        }
+        if (change->before->reads_linearizable && in->reads[0] == '\0') {
+            list.items[list.n++] = "reads";
+        }
+    }
+    return list;
+}
+
+static enum errc commit_config(struct task *task) {
+    const struct group_checks *checks = task->work;
+    const struct group_obstacle *first = checks->obstacles.items;
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+
+    *(struct out *)task->out = (struct out){
+        .group = checks->survey.name,
+        .primary = checks->primary,
+        .is_changed = op_bool(false),
+        .secrets = {.present = checks->obstacles.present, .value = checks->n_secrets},
+        .is_partial = op_bool(checks->is_partial),
+        .obstacle_count = op_int(checks->n_obstacles),
+        .obstacles = {.present = true, .items = checks->obstacles.items, .n = checks->obstacles.n},
+        GROUP_OPTIONS_OF(checks->config),
+        .turned_off = list_turned_off(task)};
+    task->record.account = checks->config->account;
+    if (admin_how_has(((const struct in *)task->in)->how, "dry-run")) {
+        task->record.is_skipped = true;
+        return OK;
+    }
+    if (checks->obstacles.n > 0) {
+        return err_set(task->err, ERR_INVALID_REQUEST, "Nothing was changed. %s%s", first->reason,
+                       checks->n_obstacles > 1 ? " A dry run lists the other obstacles." : "");
+    }
+    if (checks->exists) {
+        return OK;
+    }
+    FIELD_SET(&order, kind,
+              checks->id != 0 ? REDOUBT__GROUP_ORDER_KIND__GROUP_UPDATE
+                              : REDOUBT__GROUP_ORDER_KIND__GROUP_CREATE);
+    FIELD_SET(&order, id, checks->id);
+    while (order.id == 0) {
+        world_random(task->service->world, &order.id, sizeof(order.id));
+    }
+    order.config = checks->config;
+    return group_order_send(task, checks->primary, &order, reply_changed);
+}
+
+static enum errc check_request(struct task *task) {
+    const struct in *in = task->in;
+
+    if (!group_name_is_valid(in->group)) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "The name of a failover group consists of letters, digits, - and _ only.");
+    }
+    const enum errc code =
+        in->regions != NULL
+            ? group_authorize(task, NULL, in->regions)
+            : group_authorize(task, in->group, in->add_region != NULL ? in->add_region : "");
+
+    return code == OK && in->how != NULL ? admin_check_how(task, in->how, "dry-run") : code;
+}
+
+/* --- CreateFailoverGroup --- */
+
+static enum errc create_group(struct task *task) {
+    const struct in *in = task->in;
+    struct group_checks *checks = task_work_new(task, sizeof(struct change), NULL);
+    Redoubt__GroupConfig *config = config_new(task, NULL);
+    char *regions = arena_strdup(task->arena, in->regions);
+    enum errc code = OK;
+
+    if (checks == NULL || config == NULL || regions == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    config->name = op_lend(in->group);
+    config->account = op_lend(in->account);
+    config->prefix = op_lend(in->prefix);
+    FIELD_SET(config, version, 1);
+    FIELD_SET(config, created_ms, task->context->now_ms);
+    while (code == OK && regions != NULL) {
+        code = add_member(task, config, strsep(&regions, ","));
+    }
+    if (code == OK && config->n_members < 2) {
+        code = err_set(task->err, ERR_INVALID_PARAMETER,
+                       "A failover group needs at least two regions, as in us-east-1,eu-west-1.");
+    }
+    code = code == OK ? complete_config(task, config) : code;
+    if (code != OK) {
+        return code;
+    }
+    checks->survey.name = in->group;
+    checks->config = config;
+    checks->primary = config->members[0]->region;
+    return group_checks_run(task, commit_config);
+}
+
+static enum errc check_create(struct task *task) {
+    struct in *in = task->in;
+
+    if (in->account[0] == '\0') {
+        in->account = arena_strdup(task->arena, admin_default_account(task->service));
+    }
+    if (in->account == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (!account_is_valid(in->account)) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "A failover group belongs to one account. Name its twelve digits.");
+    }
+    if (in->prefix[0] != '\0' && !op_is_made_of(in->prefix, LETTERS_AND_DIGITS "/_+=.@-!")) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "The prefix is the beginning of a secret's name, without wildcards. It "
+                       "consists of letters, digits and /_+=.@-! only.");
+    }
+    return check_request(task);
+}
+
+/* A group sends secrets to other regions, where other statements of the policies apply, and its
+ * mappings choose their keys and rotation functions. The operations therefore equal root. */
+const struct op op_admin_create_failover_group = {
+    ADMIN_OP(WRITE, "CreateFailoverGroup", "POST /v1/groups/create", FOR_ADMINISTRATORS),
+    .summary = "Create a failover group whose primary is the first of `regions`. If `how` is "
+               "dry-run, only list the obstacles",
+    .in = &create_shape,
+    .out = &changed_shape,
+    .equals_root = true,
+    .effects = EFFECTS(ON_ANY("ReplicateSecretToRegions", NULL)),
+    .admin.check = check_create,
+    .admin.run = create_group,
+};
+
+/* --- UpdateFailoverGroup --- */
+
+static enum errc remove_member(struct task *task, Redoubt__GroupConfig *config,
+                               const char *region) {
+    const struct group_checks *checks = task->work;
+    size_t n = 0;
+
+    if (group_find_member(config, region) == NULL) {
+        return err_set(task->err, ERR_INVALID_PARAMETER, "%s is not a member of the group %s.",
+                       region, config->name);
+    }
+    if (strcmp(region, checks->primary) == 0) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s is the primary of the group %s. Move the primary first: redoubt "
+                       "switchover --group %s --to REGION",
+                       region, config->name, config->name);
+    }
+    if (config->n_members == 2) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "A failover group needs at least two regions. Add another region first, or "
+                       "run: redoubt failover-group delete %s",
+                       config->name);
+    }
+    for (size_t i = 0; i < config->n_members; i++) {
+        if (strcmp(config->members[i]->region, region) != 0) {
+            config->members[n++] = config->members[i];
+        }
+    }
+    config->n_members = n;
+    /* The mappings of functions stay, because secrets may still name that region's functions. */
+    unmap_region(task, region, config->keys, &config->n_keys);
+    return op_done(task->context);
+}
+
+/* A member that does not answer has told the primary whether it has the level. */
+static bool has_level(const struct member_state *primary, const struct member_state *state,
+                      const char *region) {
+    const Redoubt__GroupPeer *peer = group_peer(primary->log, region);
+
+    return state->group != NULL ? state->level >= LEVEL_OF_MAJORITIES
+                                : peer != NULL && peer->has_is_recovering;
+}
+
+/* Checks the present members before the group begins to use the options, or to need a majority. */
+static enum errc check_new_options(struct task *task) {
+    const struct change *change = task->work;
+    const struct group_survey *survey = task->work;
+    const Redoubt__GroupConfig *config = change->checks.config;
+    const struct member_state *primary = group_survey_state(survey, change->checks.primary);
+    size_t answering = 0, storing = 0, recovered = 0;
+
+    if (change->before->acks_majority || !group_options_are_used(config)) {
+        return OK;
+    }
+    for (size_t i = 0; i < config->n_members; i++) {
+        const Redoubt__GroupMember *member = config->members[i];
+        const struct member_state *state = group_survey_state(survey, member->region);
+
+        if (group_find_member(change->before, member->region) != NULL &&
+            !has_level(primary, state, member->region)) {
+            const char *obstacle = group_level_obstacle(task, member->region);
+
+            return obstacle == NULL ? ERR_NO_MEMORY
+                                    : err_set(task->err, ERR_INVALID_REQUEST,
+                                              "Nothing was changed. %s", obstacle);
+        }
+        answering += state->group != NULL ? 1 : 0;
+        if (!member->is_joining && state->group != NULL && state->log->failed == 0) {
+            storing++;
+            recovered += group_is_recovering(state->group, state->log) ? 0 : 1;
+        }
+    }
+    /* A restarted member recovers in a moment if all members answer. */
+    const size_t ready = answering >= change->before->n_members ? storing : recovered;
+    const size_t needed = group_majority(config) > 1 ? group_majority(config) : 2;
+
+    if (config->acks_majority && ready < needed) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "Nothing was changed, because writes would stop. --acks majority needs %zu "
+                       "members of the group %s that answer and have every secret, and it has %zu. "
+                       "See: redoubt failover-group show %s",
+                       needed, config->name, ready, config->name);
+    }
+    return OK;
+}
+
+static enum errc update_surveyed(struct task *task) {
+    const struct in *in = task->in;
+    struct group_checks *checks = task->work;
+    enum errc code = OK;
+
+    checks->primary = checks->survey.newest->epoch->region;
+    if (!group_survey_state(&checks->survey, checks->primary)->answers &&
+        checks->survey.awaited == NULL) {
+        checks->survey.awaited = checks->primary;
+        return group_survey_run(task, update_surveyed);
+    }
+    if (!group_survey_is_led_by(&checks->survey, checks->primary)) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "Only the primary can change the group %s, and %s does not answer as its "
+                       "primary. Try again later, or run `redoubt failover` first.",
+                       in->group, checks->primary);
+    }
+    const Redoubt__Group *group = group_survey_state(&checks->survey, checks->primary)->group;
+    checks->id = group->id;
+    ((struct change *)task->work)->before = group->config;
+    checks->config = config_new(task, group->config);
+    if (checks->config == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    /* A region that is a member already is no error, so that the command can be repeated. */
+    if (in->add_region[0] != '\0' && group_find_member(group->config, in->add_region) == NULL) {
+        checks->newcomer = in->add_region;
+        code = add_member(task, checks->config, in->add_region);
+    } else if (in->remove_region[0] != '\0') {
+        code = remove_member(task, checks->config, in->remove_region);
+    }
+    code = code == OK ? complete_config(task, checks->config) : code;
+    code = code == OK ? check_new_options(task) : code;
+    if (code != OK) {
+        return code;
+    }
+    return checks->newcomer != NULL ? group_checks_run(task, commit_config) : commit_config(task);
+}
+
+static enum errc survey_then(struct task *task, unsigned timeout_ms, task_fn *then) {
+    struct group_checks *checks = task_work_new(task, sizeof(struct change), NULL);
+
+    if (checks == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    checks->survey.name = ((const struct in *)task->in)->group;
+    checks->survey.timeout_ms = timeout_ms;
+    return group_survey_run(task, then);
+}
+
+/* Only the primary gets more time, so that a primary that reaches nobody is changed quickly. */
+static enum errc update_group(struct task *task) {
+    return survey_then(task, LIMIT_PEER_CONNECT_MS, update_surveyed);
+}
+
+static enum errc check_update(struct task *task) {
+    const struct in *in = task->in;
+    const struct group_options_in options = options_of(in);
+    const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0');
+
+    if (members > 1 || (members == 0 && in->keys[0] == '\0' && in->functions[0] == '\0' &&
+                        !group_options_are_given(&options))) {
+        return err_set(
+            task->err, ERR_INVALID_PARAMETER,
+            "An update adds one region, removes one region, or changes mappings or options.");
+    }
+    return check_request(task);
+}
+
+const struct op op_admin_update_failover_group = {
+    ADMIN_OP(WRITE, "UpdateFailoverGroup", "POST /v1/groups/update", FOR_ADMINISTRATORS),
+    .summary =
+        "Add or remove one member of a failover group, or change its options or its mappings of "
+        "keys and functions",
+    .in = &update_shape,
+    .out = &changed_shape,
+    .equals_root = true,
+    .effects = EFFECTS(ON_ANY("ReplicateSecretToRegions", NULL),
+                       ON_ANY("RemoveRegionsFromReplication", NULL)),
+    .admin.check = check_update,
+    .admin.run = update_group,
+};
+
+/* --- DeleteFailoverGroup --- */
+
+static const char *find_failed_member(const struct group_survey *survey) {
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct member_state *state = &survey->states[i];
+
+        for (size_t k = 0; state->group != NULL && k < state->own->n_names; k++) {
+            if (state->own->names[k]->failure == REDOUBT__VERDICT__VERDICT_DENIED_THERE) {
+                return state->region;
+            }
+        }
+    }
+    return NULL;
+}
+
+static enum errc delete_surveyed(struct task *task) {
+    const struct in *in = task->in;
+    const struct group_survey *survey = task->work;
+    const char *primary = survey->newest->epoch->region;
+    const char *here = task->service->region;
+    const bool is_led = group_survey_is_led_by(survey, primary);
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+
+    *(struct out *)task->out =
+        (struct out){.group = in->group,
+                     .primary = primary,
+                     .is_deleted = op_bool(is_led || survey->newest->config->is_deleted)};
+    task->record.account = survey->newest->config->account;
+    if (survey->newest->config->is_deleted) {
+        return OK;
+    }
+    if (!is_led && (!in->force.value || group_survey_state(survey, here)->group == NULL)) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "Only the primary can delete the group %s, and %s does not answer as its "
+                       "primary. Run `redoubt failover` first, or let each member leave the group "
+                       "by running this command in it with --force.",
+                       in->group, primary);
+    }
+    const char *failed = is_led && !in->force.value ? find_failed_member(survey) : NULL;
+
+    if (failed != NULL) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s cannot store some secrets of the group %s, and their ordinary replicas "
+                       "could get the default KMS key. Correct the failures that `redoubt "
+                       "failover-group show` lists, remove that member first, or add --force.",
+                       failed, in->group);
+    }
+    FIELD_SET(&order, kind,
+              is_led ? REDOUBT__GROUP_ORDER_KIND__GROUP_DELETE
+                     : REDOUBT__GROUP_ORDER_KIND__GROUP_LEAVE);
+    FIELD_SET(&order, id, survey->newest->id);
+    return group_order_send(task, is_led ? primary : here, &order, task_done);
+}
+
+static enum errc delete_group(struct task *task) {
+    return survey_then(task, GROUP_PATIENT_MS, delete_surveyed);
+}
+
+const struct op op_admin_delete_failover_group = {
+    ADMIN_OP(WRITE, "DeleteFailoverGroup", "POST /v1/groups/delete", FOR_ADMINISTRATORS),
+    .summary = "Delete a failover group, and leave ordinary primaries and replicas. With `force`, "
+               "this region leaves a group whose primary does not answer",
+    .in = &delete_shape,
+    .out = &deleted_shape,
+    .effects = EFFECTS(ON_ANY("RemoveRegionsFromReplication", NULL)),
+    .admin.check = check_request,
+    .admin.run = delete_group,
+};

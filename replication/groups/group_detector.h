@@ -1,0 +1,33 @@
+/* The failure detector of automatic failover groups (GROUPS.md, "Automatic failover"). It also
+ * audits the takeovers of all groups.
+ *
+ * The detector runs in the shipper's tick, acts only on the leader, and keeps its observations in
+ * memory. It only proposes candidacies, so a wrong suspicion cannot lose a write. */
+#ifndef REPLICATION_GROUPS_GROUP_DETECTOR_H
+#define REPLICATION_GROUPS_GROUP_DETECTOR_H
+
+#include "base/buf.h"
+#include "replication/shipper.h"
+
+#define GROUP_PROBE_PATH "/v1/groups/probe"
+
+struct group_detector;
+
+/* Borrows `options` for the detector's life. wake(arg) must make the tick run soon. Returns NULL if
+ * memory runs out. */
+struct group_detector *group_detector_new(const struct shipper_options *options,
+                                          void (*wake)(void *arg), void *arg);
+/* Waits for the proposals that the node still has. All calls must be back. Accepts NULL. */
+void group_detector_free(struct group_detector *detector);
+
+/* `leader` is NULL unless this node leads. `has_changed` is true if a change of a group was
+ * announced since the last tick. Returns the longest time until the next tick. */
+unsigned group_detector_tick(struct group_detector *detector, struct node *leader,
+                             bool has_changed);
+
+/* Answers a probe of the region `from`, and returns the HTTP status. With 200, `out` has a
+ * GroupOpinions. 403 means that the two regions share no automatic group, and 503 that this node is
+ * not a leader that can serve. May be called from any thread. */
+int group_detector_answer(struct group_detector *detector, const char *from, struct buf *out);
+
+#endif

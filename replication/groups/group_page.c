@@ -1,0 +1,436 @@
+#include "replication/groups/group_page.h"
+
+#include "replication/replicated_fields.h"
+#include "replication/wire.h"
+#include "state/commands/groups/group_report.h"
+#include "state/commands/state.h"
+#include "storage/vault.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct writer {
+    const struct group_message *message;
+    const struct group_sources *sources;
+    struct group_sent *sent;
+    struct buf *out;             /* sent->body */
+    struct group_sent_item item; /* the item that is being written */
+    bool is_primary;
+    Redoubt__GroupPage page;
+    char last_suspect[LIMIT_NAME + 1]; /* the storage for page.suspects_through */
+    size_t n_items;
+    enum errc code;
+    /* The names of the KMS key that the last secret used. Most secrets of a page share it. */
+    char *key;                          /* owned; as the secret names it */
+    char *hints[LIMIT_GROUP_KEY_HINTS]; /* owned; the key's id, and then its aliases */
+    size_t n_hints;
+};
+
+/* The decrypted values of one secret. */
+struct values {
+    struct secret plaintexts[LIMIT_VERSIONS];
+    Redoubt__WireValue wire[LIMIT_VERSIONS];
+    Redoubt__WireValue *ptrs[LIMIT_VERSIONS];
+    size_t n;
+};
+
+static void values_fini(struct values *values) {
+    for (size_t i = 0; i < values->n; i++) {
+        secret_fini(&values->plaintexts[i]);
+    }
+}
+
+static void forget_hints(struct writer *writer) {
+    free(writer->key);
+    writer->key = NULL;
+    while (writer->n_hints > 0) {
+        free(writer->hints[--writer->n_hints]);
+    }
+}
+
+static bool add_alias(void *arg, const char *alias, const char *key_id) {
+    struct writer *writer = arg;
+
+    if (strcmp(key_id, writer->hints[0]) == 0 && strcmp(alias, VAULT_DEFAULT_ALIAS) != 0) {
+        writer->hints[writer->n_hints] = strdup(alias);
+        writer->n_hints += writer->hints[writer->n_hints] != NULL ? 1 : 0;
+    }
+    return writer->n_hints < LIMIT_GROUP_KEY_HINTS;
+}
+
+/* Without hints the receiver may not find its key. The name is then pending and sent again, so an
+ * error here needs no handling. */
+static void find_hints(struct writer *writer, const char *key) {
+    const struct view *view = writer->message->view;
+    const char *account = writer->message->group->config->account;
+    struct err unused;
+
+    if (texts_are_equal(writer->key, key)) {
+        return;
+    }
+    forget_hints(writer);
+    writer->key = strdup(key);
+    if (vault_resolve_any_key(view, account, key, &writer->hints[0], &unused) == OK) {
+        writer->n_hints = 1;
+        if (view_each_alias(view, account, "", add_alias, writer) != OK) {
+            forget_hints(writer);
+        }
+    }
+}
+
+static enum errc open_value(const struct group_message *message, const Redoubt__Secret *secret,
+                            const Redoubt__Version *version, struct values *values) {
+    const struct vault_place place = {.region = message->region,
+                                      .account = message->group->config->account,
+                                      .name = secret->name,
+                                      .suffix = secret->suffix,
+                                      .version_id = version->id};
+    struct secret *plaintext = &values->plaintexts[values->n];
+    Redoubt__WireValue *wire = &values->wire[values->n];
+    AUTO(sealed_release) Redoubt__Sealed *sealed = NULL;
+    struct err unused;
+    enum errc code = view_value(message->view, place.account, place.name, version->id, &sealed);
+
+    if (code != OK || sealed == NULL) {
+        return code != OK ? code : ERR_DECRYPTION_FAILURE;
+    }
+    code = vault_open(message->keyring, message->view, &place, sealed, plaintext, &unused);
+    if (code != OK) {
+        return code;
+    }
+    redoubt__wire_value__init(wire);
+    wire->version_id = version->id;
+    FIELD_SET(wire, kind, version->kind);
+    wire->has_plaintext = true;
+    wire->plaintext = (ProtobufCBinaryData){.len = plaintext->len, .data = plaintext->data};
+    values->ptrs[values->n++] = wire;
+    return OK;
+}
+
+static enum errc append_item(struct writer *writer, Redoubt__WireItem *item) {
+    Redoubt__WireBatch batch = REDOUBT__WIRE_BATCH__INIT;
+
+    batch.group_items = &item;
+    batch.n_group_items = 1;
+    writer->n_items++;
+    return wire_append(writer->out, &batch.base) ? OK : ERR_NO_MEMORY;
+}
+
+/* Records that the item has the value of this stamp only if the stamp is above `known`. */
+static void narrow_known(struct group_sent_item *item, uint64_t stamp, uint64_t known) {
+    if (stamp > known && stamp - 1 < item->known_max) {
+        item->known_max = stamp - 1;
+    } else if (stamp <= known && stamp > item->known_min) {
+        item->known_min = stamp;
+    }
+}
+
+/* Completes `item` with the secret's state, and with the values whose stamps are above `known`. */
+static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
+                               const Redoubt__Secret *secret, uint64_t known) {
+    AUTO(replicated_fields_fini) struct replicated_fields fields = {.versions = NULL};
+    struct values values;
+    enum errc code = OK;
+
+    if (secret->n_versions > LIMIT_VERSIONS || !replicated_fields_init(&fields, secret)) {
+        return ERR_NO_MEMORY;
+    }
+    Redoubt__Grouped grouped = *secret->group;
+
+    grouped.has_is_suspect = false; /* the item's ballot says so */
+    fields.secret.group = &grouped;
+    fields.secret.rotation_work = secret->rotation_work;
+    fields.secret.has_imported_ms = secret->has_imported_ms;
+    values.n = 0;
+    for (size_t i = 0; code == OK && i < secret->n_versions; i++) {
+        const Redoubt__Version *version = secret->versions[i];
+        fields.versions[i].has_group_stamp = version->has_group_stamp;
+        if (version->has_kind) {
+            narrow_known(&writer->item, version->group_stamp, known);
+        }
+        if (version->has_kind && (known == 0 || version->group_stamp > known)) {
+            code = open_value(writer->message, secret, version, &values);
+        }
+    }
+    FIELD_SET(item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT);
+    FIELD_SET(item, revision, secret->revision);
+    item->suffix = secret->suffix;
+    if (code == ERR_DECRYPTION_FAILURE) {
+        FIELD_SET(item, failure, REDOUBT__VERDICT__VERDICT_VALUE_UNREADABLE);
+        code = OK;
+    } else {
+        item->secret = &fields.secret;
+        item->values = values.ptrs;
+        item->n_values = values.n;
+    }
+    if (code == OK && secret->kms_key_id != NULL) {
+        find_hints(writer, secret->kms_key_id);
+        item->key_hints = writer->hints;
+        item->n_key_hints = writer->n_hints;
+    }
+    code = code == OK ? append_item(writer, item) : code;
+    values_fini(&values);
+    item->secret = NULL;
+    item->values = NULL;
+    return code;
+}
+
+/* A takeover needs every change, so a test holds back nothing from a candidate or from the target
+ * of a switchover. */
+static bool is_held(const struct writer *writer, const char *name) {
+    const struct group_message *message = writer->message;
+    const Redoubt__GroupHandover *handover = message->group->handover;
+
+    return writer->is_primary &&
+           test_holds_block(message->holds, name, message->region, message->to->region) &&
+           (handover == NULL || strcmp(handover->epoch->region, message->to->region) != 0);
+}
+
+/* The member treats this item like one whose values are missing. The name becomes pending, so no
+ * status, receipt or takeover counts the change as received. */
+static enum errc append_held(struct writer *writer, uint64_t stamp, char *name) {
+    Redoubt__WireItem item = REDOUBT__WIRE_ITEM__INIT;
+
+    item.account = writer->message->group->config->account;
+    item.name = name;
+    FIELD_SET(&item, generation, stamp);
+    FIELD_SET(&item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT);
+    FIELD_SET(&item, failure, REDOUBT__VERDICT__VERDICT_NEED_VALUES);
+    writer->item.known_min = 1; /* no other member's page may copy the item */
+    writer->item.known_max = 0;
+    return append_item(writer, &item);
+}
+
+static enum errc append_change(struct writer *writer, uint64_t stamp,
+                               const Redoubt__GroupChange *change, uint64_t known) {
+    const struct group_message *message = writer->message;
+    Redoubt__WireItem item = REDOUBT__WIRE_ITEM__INIT;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+
+    item.account = message->group->config->account;
+    item.name = change->name;
+    FIELD_SET(&item, generation, stamp);
+    if (change->is_deleted) {
+        FIELD_SET(&item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
+        FIELD_SET(&item, force, change->is_contested);
+        return append_item(writer, &item);
+    }
+    const enum errc code = view_secret(message->view, item.account, item.name, &secret);
+
+    if (code != OK || secret == NULL || secret->group == NULL) {
+        return code != OK ? code : ERR_CORRUPT;
+    }
+    return append_secret(writer, &item, secret, known);
+}
+
+static bool has_room(const struct writer *writer) {
+    return writer->out->len < LIMIT_GROUP_PAGE_BYTES;
+}
+
+static bool is_full(const struct writer *writer) {
+    return writer->n_items == LIMIT_GROUP_PAGE_CHANGES || !has_room(writer);
+}
+
+/* Returns the stamp up to which the member is expected to have the secret's values. A candidate
+ * gets all values, because it cannot ask this region again. */
+static uint64_t known_stamp(const struct writer *writer, const Redoubt__GroupChange *change) {
+    const Redoubt__GroupPeer *to = writer->message->to;
+
+    for (size_t i = 0; writer->is_primary && i < change->n_replicated_to; i++) {
+        if (strcmp(change->replicated_to[i], to->region) == 0) {
+            return UINT64_MAX;
+        }
+    }
+    return writer->is_primary ? to->complete : 0;
+}
+
+static int compare_stamps(const void *key, const void *element) {
+    const uint64_t stamp = *(const uint64_t *)key;
+    const struct group_sent_item *item = element;
+
+    return (stamp > item->stamp) - (stamp < item->stamp);
+}
+
+/* Returns false if no page for another member has the item that this member needs. */
+static bool copy_item(struct writer *writer, uint64_t stamp, uint64_t known) {
+    for (size_t i = 0; i < writer->sources->n; i++) {
+        const struct group_sent *page = writer->sources->pages[i];
+        const struct group_sent_item *item =
+            bsearch(&stamp, page->items, page->n_items, sizeof(*item), compare_stamps);
+        if (item != NULL && item->known_min <= known && known <= item->known_max) {
+            buf_append(writer->out, page->body->data + item->offset, item->len);
+            writer->code = writer->out->failed ? ERR_NO_MEMORY : OK;
+            writer->item = *item;
+            writer->n_items++;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool add_change(void *arg, uint64_t stamp, const Redoubt__GroupChange *change) {
+    struct writer *writer = arg;
+    const uint64_t known = known_stamp(writer, change);
+    const size_t offset = writer->out->len;
+
+    if (is_full(writer)) {
+        writer->page.is_last = false;
+        return false;
+    }
+    writer->item = (struct group_sent_item){.stamp = stamp, .known_max = UINT64_MAX};
+    if (is_held(writer, change->name)) {
+        writer->code = append_held(writer, stamp, change->name);
+    } else if (!writer->is_primary || !copy_item(writer, stamp, known)) {
+        writer->code = append_change(writer, stamp, change, known);
+    }
+    if (writer->is_primary) {
+        writer->item.offset = offset;
+        writer->item.len = writer->out->len - offset;
+        writer->sent->items[writer->sent->n_items++] = writer->item;
+    }
+    writer->page.through = stamp;
+    return writer->code == OK;
+}
+
+static enum errc add_pending(struct writer *writer, char *name) {
+    const struct group_message *message = writer->message;
+    const uint64_t id = message->group->id;
+    Redoubt__GroupChange absent = REDOUBT__GROUP_CHANGE__INIT;
+    AUTO(group_change_release) Redoubt__GroupChange *change = NULL;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+    uint64_t stamp = 0;
+    enum errc code =
+        view_secret_labelled(message->view, message->group->config->account, name, &secret);
+
+    if (secret != NULL && secret->group != NULL) {
+        stamp = secret->group->stamp;
+    } else if (code == OK) {
+        code = view_group_tombstone(message->view, id, name, &stamp);
+    }
+    if (code == OK && stamp != 0) {
+        code = view_group_change(message->view, id, stamp, &change);
+    }
+    absent.name = name;
+    absent.is_deleted = true;
+    if (code != OK || (stamp != 0 && change == NULL)) {
+        return code != OK ? code : ERR_CORRUPT;
+    }
+    return is_held(writer, name)
+               ? append_held(writer, stamp, name)
+               : append_change(writer, stamp, change != NULL ? change : &absent, 0);
+}
+
+/* A name without a secret of the group is a suspect deletion. */
+static enum errc append_suspect(struct writer *writer, const Redoubt__GroupPending *pending) {
+    const struct group_message *message = writer->message;
+    Redoubt__WireItem item = REDOUBT__WIRE_ITEM__INIT;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+
+    item.account = message->group->config->account;
+    item.name = pending->name;
+    item.ballot = pending->ballot;
+    FIELD_SET(&item, generation, pending->ballot->stamp);
+    const enum errc code = view_secret(message->view, item.account, item.name, &secret);
+
+    if (code != OK) {
+        return code;
+    }
+    if (secret != NULL && secret->group != NULL) {
+        return append_secret(writer, &item, secret, 0);
+    }
+    FIELD_SET(&item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
+    FIELD_SET(&item, force, true);
+    return append_item(writer, &item);
+}
+
+static bool add_suspect(void *arg, const Redoubt__GroupPending *pending) {
+    struct writer *writer = arg;
+
+    if (is_full(writer)) {
+        writer->page.is_last = false;
+        return false;
+    }
+    if (pending->ballot != NULL) {
+        writer->code = append_suspect(writer, pending);
+    }
+    (void)snprintf(writer->last_suspect, sizeof(writer->last_suspect), "%s", pending->name);
+    writer->page.suspects_through = writer->last_suspect;
+    return writer->code == OK;
+}
+
+/* After a rewind, a suspect state can be the only copy of an acknowledged write. */
+static enum errc write_suspects(struct writer *writer) {
+    const struct group_message *message = writer->message;
+    char *after = message->to->suspects_cursor;
+    const enum errc code = view_each_group_pending(message->view, message->group->id,
+                                                   after != NULL ? after : "", add_suspect, writer);
+
+    writer->page.suspects_after = after;
+    return code != OK ? code : writer->code;
+}
+
+static enum errc write_page(struct writer *writer) {
+    const struct group_message *message = writer->message;
+    const Redoubt__GroupPeer *to = message->to;
+    const Redoubt__GroupLog *log = message->log;
+    Redoubt__GroupPage *page = &writer->page;
+    enum errc code;
+
+    FIELD_SET(page, after, message->after);
+    FIELD_SET(page, through, message->after);
+    FIELD_SET(page, is_last, true);
+    code = view_each_group_change(message->view, message->group->id, message->after, add_change,
+                                  writer);
+    code = code != OK ? code : writer->code;
+    if (code == OK && page->is_last && !writer->is_primary &&
+        message->group->config->acks_majority) {
+        code = write_suspects(writer);
+    }
+    if (!page->is_last) {
+        return code;
+    }
+    page->through = message->head;
+    FIELD_SET(page, life, to->life);
+    /* A member with pending names lacks states that the candidate would then claim to have. */
+    FIELD_SET(page, complete,
+              writer->is_primary ? message->head : (log->pending > 0 ? 0 : log->complete));
+    FIELD_SET(page, complete_ms,
+              strcmp(message->group->epoch->region, message->region) == 0 ? message->now_ms
+                                                                          : log->complete_ms);
+    for (size_t i = 0; code == OK && message->sends_pending && i < to->n_names && has_room(writer);
+         i++) {
+        const char *prefix = message->group->config->prefix;
+        if (strncmp(to->names[i]->name, prefix, strlen(prefix)) == 0) {
+            code = add_pending(writer, to->names[i]->name);
+        }
+    }
+    return code;
+}
+
+enum errc group_message_write(const struct group_message *message,
+                              const struct group_sources *sources, struct group_sent *sent) {
+    struct buf *out = sent->body;
+    const struct wire_complete unsaid = {.complete_ms = 0};
+    struct writer writer = {.message = message,
+                            .sources = sources,
+                            .sent = sent,
+                            .out = out,
+                            .is_primary = group_is_led_by(message->group, message->region),
+                            .page = REDOUBT__GROUP_PAGE__INIT};
+    Redoubt__WireBatch batch = REDOUBT__WIRE_BATCH__INIT;
+    struct group_report report;
+    enum errc code = OK;
+
+    wire_write_head(out, message->region, message->to->region, &unsaid);
+    if (message->has_page) {
+        code = write_page(&writer);
+        batch.page = &writer.page;
+        sent->through = writer.page.through;
+    }
+    forget_hints(&writer);
+    group_report_init(&report, message->group, message->log, message->region, message->head,
+                      message->to->region, message->to);
+    batch.group = &report.message;
+    return code == OK && !wire_append(out, &batch.base) ? ERR_NO_MEMORY : code;
+}

@@ -1,0 +1,46 @@
+/* The transitions between the epochs of a failover group: promises, histories, takeovers and
+ * handovers. See replication/GROUPS.md. Raft thread, unless a function says otherwise. */
+#ifndef STATE_COMMANDS_GROUPS_GROUP_EPOCHS_H
+#define STATE_COMMANDS_GROUPS_GROUP_EPOCHS_H
+
+#include "state/commands/groups/group_work.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Tells all groups that a Raft leader has begun `term` in the life `life`. A new life makes this
+ * region unconfirmed. */
+void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, bool is_new_life);
+
+/* Raises the promise to `epoch`, if that is higher. */
+void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch);
+/* Makes this region a candidate for primary in `epoch`. The epoch gets this region's current
+ * Life.revisions and Raft term. */
+void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch, Redoubt__GroupCause cause);
+/* Gives the log the fields of LEVEL_OF_MAJORITIES, if the region has just reached that level or has
+ * just joined the group. */
+void group_raise_log(struct group_work *work);
+/* Ends this region's recovery if `page`, the primary's last page, allows that. */
+void group_end_recovery(struct group_work *work, const Redoubt__GroupPage *page);
+/* Ends a rewind whose last rows have left the log. */
+void group_end_rewind(struct group_work *work);
+/* Adopts another member's history, whose last epoch is higher, and begins to rewind. */
+void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n);
+/* Notes that `region` can reach this region. A candidate then keeps waiting for its last page. */
+void group_prolong_pull(struct group_work *work, const char *region);
+/* Makes this region the primary in the epoch that it has promised. */
+void group_take_over(struct group_work *work);
+/* Ends a handover without a new primary. `reason` is a sentence for the administrator. */
+void group_end_handover(struct group_work *work, const char *reason);
+/* Begins to turn the group's secrets into ordinary ones. */
+void group_leave(struct group_work *work);
+
+/* The remaining functions only read, and any thread may call them. */
+/* Returns true if a takeover by this region must keep every acknowledged write. */
+bool group_needs_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *log);
+bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                         const char *region, int64_t now_ms);
+bool group_is_answered_by_all(const Redoubt__GroupLog *log);
+bool group_may_confirm(const Redoubt__Group *group, const Redoubt__GroupLog *log, int64_t now_ms);
+
+#endif

@@ -1,0 +1,124 @@
+#include "storage/groups/group_quorum.h"
+
+#include "storage/engine/key.h"
+
+#include <string.h>
+
+size_t group_count_voters(const Redoubt__GroupConfig *config) {
+    size_t voters = 0;
+
+    for (size_t i = 0; i < config->n_members; i++) {
+        voters += config->members[i]->is_joining ? 0 : 1;
+    }
+    return voters;
+}
+
+size_t group_majority(const Redoubt__GroupConfig *config) {
+    return group_count_voters(config) / 2 + 1;
+}
+
+bool group_has_voter(const Redoubt__GroupConfig *config, const char *region) {
+    const Redoubt__GroupMember *member = group_find_member(config, region);
+
+    return member != NULL && !member->is_joining;
+}
+
+bool group_peer_is_voter(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
+    return group_has_voter(group->config, peer->region) && peer->has_copy && !peer->has_left;
+}
+
+bool group_peer_acknowledges(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
+    return group_peer_is_voter(group, peer) && peer->knows_promises;
+}
+
+/* A member below LEVEL_OF_MAJORITIES does not report whether it is recovering. */
+bool group_peer_counts(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
+    return group_peer_is_voter(group, peer) && peer->has_is_recovering && !peer->is_recovering;
+}
+
+bool group_is_recovering(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
+    return log->is_recovering || !group->is_confirmed;
+}
+
+Redoubt__GroupEpoch *epoch_of_stamp(Redoubt__GroupBranch *const *history, size_t n,
+                                    uint64_t stamp) {
+    while (n > 1 && history[n - 1]->fork >= stamp) {
+        n--;
+    }
+    return n > 0 ? history[n - 1]->epoch : NULL;
+}
+
+int group_ballot_compare(const Redoubt__GroupBallot *a, const Redoubt__GroupBallot *b) {
+    if (a == NULL || b == NULL) {
+        return (a != NULL) - (b != NULL);
+    }
+    const int order = group_epoch_compare(a->epoch, b->epoch);
+
+    return order != 0 ? order : (a->stamp > b->stamp) - (a->stamp < b->stamp);
+}
+
+uint64_t group_name_hash(const char *name) {
+    return key_hash(0, name, strlen(name));
+}
+
+static bool lists_any(const uint64_t *hashes, size_t n, const Redoubt__GroupTicket *ticket) {
+    for (size_t i = 0; i < n; i++) {
+        for (size_t k = 0; k < ticket->n_names; k++) {
+            if (hashes[i] == ticket->names[k]) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static enum group_ack receipt_check(const Redoubt__GroupReceipt *receipt,
+                                    const Redoubt__GroupTicket *ticket) {
+    if (receipt->through < ticket->stamp) {
+        return GROUP_ACK_WAITING;
+    }
+    if (ticket->n_names == 0 || ticket->lowest > receipt->doubted) {
+        return GROUP_ACK_STORED;
+    }
+    if (lists_any(receipt->failed, receipt->n_failed, ticket)) {
+        return GROUP_ACK_UNSTORABLE;
+    }
+    return receipt->is_listed && !lists_any(receipt->awaited, receipt->n_awaited, ticket)
+               ? GROUP_ACK_STORED
+               : GROUP_ACK_WAITING;
+}
+
+enum group_ack group_ticket_check(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                                  const Redoubt__GroupTicket *ticket, const char **ret_region) {
+    const Redoubt__GroupReceipts *receipts = group != NULL && log != NULL ? log->receipts : NULL;
+    size_t stored = 0, unable = 0;
+
+    if (receipts == NULL || !group_epochs_share_reign(receipts->epoch, ticket->epoch)) {
+        return GROUP_ACK_UNKNOWN;
+    }
+    for (size_t i = 0; i < receipts->n_items; i++) {
+        const enum group_ack ack = receipt_check(receipts->items[i], ticket);
+        stored += ack == GROUP_ACK_STORED ? 1 : 0;
+        unable += ack == GROUP_ACK_UNSTORABLE ? 1 : 0;
+        if (ack == GROUP_ACK_UNSTORABLE && ret_region != NULL) {
+            *ret_region = receipts->items[i]->region;
+        }
+    }
+    if (stored >= receipts->needed) {
+        return GROUP_ACK_STORED;
+    }
+    if (!group_is_led_by(group, ticket->epoch->region) ||
+        !group_epochs_share_reign(group->epoch, ticket->epoch)) {
+        return GROUP_ACK_UNKNOWN;
+    }
+    return unable > 0 && receipts->n_items - unable < receipts->needed ? GROUP_ACK_UNSTORABLE
+                                                                       : GROUP_ACK_WAITING;
+}
+
+bool group_majority_has(const Redoubt__Group *group, const Redoubt__GroupLog *log, uint64_t stamp) {
+    Redoubt__GroupTicket ticket = REDOUBT__GROUP_TICKET__INIT;
+
+    ticket.epoch = group->epoch;
+    ticket.stamp = stamp;
+    return group_ticket_check(group, log, &ticket, NULL) == GROUP_ACK_STORED;
+}

@@ -1,0 +1,277 @@
+#include "storage/groups/groups.h"
+
+#include "base/bytes.h"
+#include "storage/txn_inner.h"
+
+#include <string.h>
+
+/* The second byte of a key. These numbers are stored, and must never change. */
+enum row_kind {
+    ROW_GROUPS = 0,
+    ROW_LEFT = 1,
+    ROW_LOG = 2,
+    ROW_HEAD = 3,
+    ROW_CHANGE = 4,
+    ROW_TOMBSTONE = 5,
+    ROW_PENDING = 6,
+};
+
+static void key_of_groups(struct key *out) {
+    key_begin(out, KEY_SPACE_GROUP);
+    out->data[out->len++] = ROW_GROUPS;
+}
+
+static void key_add_number(struct key *key, uint64_t number) {
+    put_be64(key->data + key->len, number);
+    key->len += sizeof(number);
+}
+
+static void key_of_group(struct key *out, enum row_kind kind, uint64_t id) {
+    key_begin(out, KEY_SPACE_GROUP);
+    out->data[out->len++] = (uint8_t)kind;
+    key_add_number(out, id);
+}
+
+static void key_of_change(struct key *out, uint64_t id, uint64_t stamp) {
+    key_of_group(out, ROW_CHANGE, id);
+    key_add_number(out, stamp);
+}
+
+static bool key_of_name(struct key *out, enum row_kind kind, uint64_t id, const char *name) {
+    key_of_group(out, kind, id);
+    return key_add_text(out, name, LIMIT_NAME);
+}
+
+void groups_release(Redoubt__Groups **groups) {
+    redoubt__groups__free_unpacked(*groups, NULL);
+}
+
+void group_release(Redoubt__Group **group) {
+    redoubt__group__free_unpacked(*group, NULL);
+}
+
+void group_log_release(Redoubt__GroupLog **log) {
+    redoubt__group_log__free_unpacked(*log, NULL);
+}
+
+void group_pending_release(Redoubt__GroupPending **pending) {
+    redoubt__group_pending__free_unpacked(*pending, NULL);
+}
+
+void group_change_release(Redoubt__GroupChange **change) {
+    redoubt__group_change__free_unpacked(*change, NULL);
+}
+
+enum errc view_groups(const struct view *view, Redoubt__Groups **ret) {
+    struct key key;
+    enum errc code = OK;
+
+    key_of_groups(&key);
+    *ret = view_get(view, true, &key, RECORD_GROUPS, &code);
+    return code;
+}
+
+enum errc view_left_group(const struct view *view, uint64_t id, Redoubt__Group **ret) {
+    struct key key;
+    enum errc code = OK;
+
+    key_of_group(&key, ROW_LEFT, id);
+    *ret = view_get(view, true, &key, RECORD_LEFT_GROUP, &code);
+    return code;
+}
+
+enum errc view_group_log(const struct view *view, uint64_t id, Redoubt__GroupLog **ret) {
+    struct key key;
+    enum errc code = OK;
+
+    key_of_group(&key, ROW_LOG, id);
+    *ret = view_get(view, true, &key, RECORD_GROUP_LOG, &code);
+    return code;
+}
+
+enum errc view_group_head(const struct view *view, uint64_t id, uint64_t *ret) {
+    struct key key;
+
+    key_of_group(&key, ROW_HEAD, id);
+    return view_number(view, &key, RECORD_GROUP_STAMP, "reading a group's latest stamp", ret);
+}
+
+enum errc view_group_change(const struct view *view, uint64_t id, uint64_t stamp,
+                            Redoubt__GroupChange **ret) {
+    struct key key;
+    enum errc code = OK;
+
+    key_of_change(&key, id, stamp);
+    *ret = view_get(view, true, &key, RECORD_GROUP_CHANGE, &code);
+    return code;
+}
+
+enum errc view_group_tombstone(const struct view *view, uint64_t id, const char *name,
+                               uint64_t *ret) {
+    struct key key;
+
+    *ret = 0;
+    return key_of_name(&key, ROW_TOMBSTONE, id, name)
+               ? view_number(view, &key, RECORD_GROUP_STAMP, "reading a group's tombstone", ret)
+               : OK;
+}
+
+enum errc view_group_pending(const struct view *view, uint64_t id, const char *name,
+                             Redoubt__GroupPending **ret) {
+    struct key key;
+    const bool has_key = key_of_name(&key, ROW_PENDING, id, name);
+    enum errc code = OK;
+
+    *ret = view_get(view, has_key, &key, RECORD_GROUP_PENDING, &code);
+    return code;
+}
+
+enum errc view_each_group_change(const struct view *view, uint64_t id, uint64_t after,
+                                 bool (*each)(void *arg, uint64_t stamp,
+                                              const Redoubt__GroupChange *change),
+                                 void *arg) {
+    struct key prefix;
+    struct key from;
+    struct scan scan;
+
+    key_of_group(&prefix, ROW_CHANGE, id);
+    key_of_change(&from, id, after);
+    scan_begin(&scan, view, &prefix, key_step(&from));
+    while (scan_row(&scan)) {
+        AUTO(group_change_release)
+        Redoubt__GroupChange *change = scan_message(&scan, RECORD_GROUP_CHANGE);
+        if (change != NULL && (change->name == NULL || scan.key_len != prefix.len + sizeof(id))) {
+            scan.code = ERR_CORRUPT;
+        } else if (change != NULL) {
+            scan.is_over = !each(arg, get_be64(scan.key + prefix.len), change);
+        }
+    }
+    return scan_outcome(&scan, "reading a group's change log");
+}
+
+enum errc view_each_group_pending(const struct view *view, uint64_t id, const char *after,
+                                  bool (*each)(void *arg, const Redoubt__GroupPending *pending),
+                                  void *arg) {
+    struct key prefix;
+    struct key from;
+    struct scan scan;
+
+    key_of_group(&prefix, ROW_PENDING, id);
+    scan_begin(&scan, view, &prefix,
+               key_of_name(&from, ROW_PENDING, id, after) ? key_step(&from) : NULL);
+    while (scan_row(&scan)) {
+        AUTO(group_pending_release)
+        Redoubt__GroupPending *pending = scan_message(&scan, RECORD_GROUP_PENDING);
+        scan.is_over = pending == NULL || !each(arg, pending);
+    }
+    return scan_outcome(&scan, "reading a group's pending names");
+}
+
+enum errc view_each_prefixed(const struct view *view, const char *account, const char *prefix,
+                             const char *after,
+                             bool (*each)(void *arg, const Redoubt__Secret *secret), void *arg) {
+    struct key start;
+    struct key from;
+    struct scan scan;
+
+    key_begin(&start, KEY_SPACE_SECRET);
+    if (!key_add_text(&start, account, LIMIT_ACCOUNT) ||
+        (prefix[0] != '\0' && !key_add_text(&start, prefix, LIMIT_NAME))) {
+        return OK;
+    }
+    scan_begin(&scan, view, &start,
+               strcmp(after, prefix) >= 0 && key_secret(&from, account, after) ? key_step(&from)
+                                                                               : NULL);
+    while (scan_row(&scan)) {
+        Redoubt__Secret *secret = scan_message(&scan, RECORD_SECRET);
+        scan.is_over = secret == NULL || !each(arg, secret);
+        redoubt__secret__free_unpacked(secret, NULL);
+    }
+    return scan_outcome(&scan, "reading the secrets of a group");
+}
+
+static void put_stamp(struct txn *txn, const struct key *key, uint64_t stamp) {
+    uint8_t bytes[sizeof(stamp)];
+
+    put_le64(bytes, stamp);
+    txn_put_bytes(txn, key, RECORD_GROUP_STAMP, bytes, sizeof(bytes));
+}
+
+const char *txn_group_changes(const struct txn *txn) {
+    return txn->has_group_changes ? GROUPS_CHANGED : txn->has_group_writes ? GROUPS_WRITTEN : NULL;
+}
+
+void txn_put_groups(struct txn *txn, const Redoubt__Groups *groups) {
+    struct key key;
+
+    key_of_groups(&key);
+    if (groups->n_items > 0) {
+        txn_put(txn, &key, RECORD_GROUPS, &groups->base);
+    } else {
+        txn_delete(txn, &key);
+    }
+    txn->has_group_changes = true;
+}
+
+void txn_put_left_group(struct txn *txn, const Redoubt__Group *group) {
+    struct key key;
+
+    key_of_group(&key, ROW_LEFT, group->id);
+    txn_put(txn, &key, RECORD_LEFT_GROUP, &group->base);
+}
+
+void txn_put_group_log(struct txn *txn, uint64_t id, const Redoubt__GroupLog *log) {
+    struct key key;
+
+    key_of_group(&key, ROW_LOG, id);
+    txn_put(txn, &key, RECORD_GROUP_LOG, &log->base);
+    txn->has_group_changes = true;
+}
+
+void txn_put_group_head(struct txn *txn, uint64_t id, uint64_t head) {
+    struct key key;
+
+    key_of_group(&key, ROW_HEAD, id);
+    put_stamp(txn, &key, head);
+    txn->has_group_writes = true;
+}
+
+void txn_put_group_change(struct txn *txn, uint64_t id, uint64_t stamp,
+                          const Redoubt__GroupChange *change) {
+    struct key key;
+
+    key_of_change(&key, id, stamp);
+    txn_put(txn, &key, RECORD_GROUP_CHANGE, &change->base);
+}
+
+void txn_delete_group_change(struct txn *txn, uint64_t id, uint64_t stamp) {
+    struct key key;
+
+    key_of_change(&key, id, stamp);
+    txn_delete(txn, &key);
+}
+
+void txn_put_group_tombstone(struct txn *txn, uint64_t id, const char *name, uint64_t stamp) {
+    struct key key;
+
+    CHECK(key_of_name(&key, ROW_TOMBSTONE, id, name));
+    if (stamp != 0) {
+        put_stamp(txn, &key, stamp);
+    } else {
+        txn_delete(txn, &key);
+    }
+}
+
+void txn_put_group_pending(struct txn *txn, uint64_t id, const Redoubt__GroupPending *pending) {
+    struct key key;
+
+    CHECK(key_of_name(&key, ROW_PENDING, id, pending->name));
+    txn_put(txn, &key, RECORD_GROUP_PENDING, &pending->base);
+}
+
+void txn_delete_group_pending(struct txn *txn, uint64_t id, const char *name) {
+    struct key key;
+
+    CHECK(key_of_name(&key, ROW_PENDING, id, name));
+    txn_delete(txn, &key);
+}

@@ -1,0 +1,78 @@
+/* Reads and writes the rows of failover groups. FORMAT.md has their layout, and
+ * replication/GROUPS.md their meaning. The rules of view.h and txn.h apply. */
+#ifndef STORAGE_GROUPS_GROUPS_H
+#define STORAGE_GROUPS_GROUPS_H
+
+#include "storage/group.pb-c.h"
+#include "storage/txn.h"
+#include "storage/view.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { LEVEL_OF_GROUPS = 9, LEVEL_OF_MAJORITIES = 10 };
+
+/* A change of any group is announced as a change of the outbox for one of these names, which no
+ * region can have. GROUPS_WRITTEN means that only secrets have changed, and no group's record or
+ * GroupLog. */
+#define GROUPS_CHANGED                  "*"
+#define GROUPS_WRITTEN                  "+"
+
+/* Sets an optional scalar field of a record. */
+#define FIELD_SET(record, field, value) ((record)->has_##field = true, (record)->field = (value))
+
+/* These functions free a record for AUTO(). They accept NULL. */
+void groups_release(Redoubt__Groups **groups);
+void group_release(Redoubt__Group **group);
+void group_log_release(Redoubt__GroupLog **log);
+void group_pending_release(Redoubt__GroupPending **pending);
+void group_change_release(Redoubt__GroupChange **change);
+
+/* Sets *ret to NULL if this region is a member of no group. */
+MUSTCHECK enum errc view_groups(const struct view *view, Redoubt__Groups **ret);
+/* Reads the last record of a group that this region has left. */
+MUSTCHECK enum errc view_left_group(const struct view *view, uint64_t id, Redoubt__Group **ret);
+MUSTCHECK enum errc view_group_log(const struct view *view, uint64_t id, Redoubt__GroupLog **ret);
+/* Reads the highest stamp that this region has given or received. */
+MUSTCHECK enum errc view_group_head(const struct view *view, uint64_t id, uint64_t *ret);
+MUSTCHECK enum errc view_group_change(const struct view *view, uint64_t id, uint64_t stamp,
+                                      Redoubt__GroupChange **ret);
+/* Reads the stamp of a name's deletion, which is 0 unless its latest change is a deletion. */
+MUSTCHECK enum errc view_group_tombstone(const struct view *view, uint64_t id, const char *name,
+                                         uint64_t *ret);
+MUSTCHECK enum errc view_group_pending(const struct view *view, uint64_t id, const char *name,
+                                       Redoubt__GroupPending **ret);
+
+/* These functions visit the rows after `after` in order, until the callback returns false. The
+ * callback borrows its arguments. Pass 0 or "" to begin at the first row. */
+MUSTCHECK enum errc view_each_group_change(const struct view *view, uint64_t id, uint64_t after,
+                                           bool (*each)(void *arg, uint64_t stamp,
+                                                        const Redoubt__GroupChange *change),
+                                           void *arg);
+MUSTCHECK enum errc
+view_each_group_pending(const struct view *view, uint64_t id, const char *after,
+                        bool (*each)(void *arg, const Redoubt__GroupPending *pending), void *arg);
+/* Visits the secrets of an account whose names begin with `prefix`. */
+MUSTCHECK enum errc view_each_prefixed(const struct view *view, const char *account,
+                                       const char *prefix, const char *after,
+                                       bool (*each)(void *arg, const Redoubt__Secret *secret),
+                                       void *arg);
+
+/* Returns GROUPS_CHANGED or GROUPS_WRITTEN, or NULL if no group has changed since the last
+ * txn_commit. */
+const char *txn_group_changes(const struct txn *txn);
+
+/* Deletes the row if `groups` is empty. */
+void txn_put_groups(struct txn *txn, const Redoubt__Groups *groups);
+void txn_put_left_group(struct txn *txn, const Redoubt__Group *group);
+void txn_put_group_log(struct txn *txn, uint64_t id, const Redoubt__GroupLog *log);
+void txn_put_group_head(struct txn *txn, uint64_t id, uint64_t head);
+void txn_put_group_change(struct txn *txn, uint64_t id, uint64_t stamp,
+                          const Redoubt__GroupChange *change);
+void txn_delete_group_change(struct txn *txn, uint64_t id, uint64_t stamp);
+/* A stamp of 0 deletes the tombstone. */
+void txn_put_group_tombstone(struct txn *txn, uint64_t id, const char *name, uint64_t stamp);
+void txn_put_group_pending(struct txn *txn, uint64_t id, const Redoubt__GroupPending *pending);
+void txn_delete_group_pending(struct txn *txn, uint64_t id, const char *name);
+
+#endif
