@@ -5,9 +5,7 @@
 #define API_NODE_TRUST_H
 
 #include "api/request.h"
-
-/* Below this level the region may have nodes of former releases, which send no proof. */
-enum { LEVEL_OF_NODE_PROOFS = 8 };
+#include "model/levels.h"
 
 enum node_trust {
     NODE_TRUSTED,

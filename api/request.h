@@ -52,6 +52,7 @@
 #include "crypto/sigv4/signing_cache.h"
 #include "net/link_faults.h"
 #include "net/peer_client.h"
+#include "net/peer_regions.h"
 #include "replication/ship_board.h"
 
 #include <stdatomic.h>
@@ -139,6 +140,12 @@ struct service {
     struct group_monitor *group_monitor;
     struct watch_hub *watch_hub; /* keeps the waiting requests of the change feed */
 };
+
+/* Returns true for a peer with which this region shares its identities. Only such a peer may be a
+ * member of a failover group, or receive KMS keys. */
+static inline bool service_shares_identities(const struct service *service, const char *region) {
+    return service->identity_home != NULL && peer_regions_trust(service->regions, region);
+}
 
 /* The exchange_handler_fn for API requests. Its argument is a struct service. It also answers the
  * health checks of api/health.h, without details. */

@@ -1,5 +1,7 @@
 #include "model/aws_policies.h"
 
+#include "model/levels.h"
+
 #include "model/partition.h"
 
 #include <string.h>
@@ -19,7 +21,6 @@ const struct aws_policy aws_policies[] = {
 const size_t aws_policies_len = sizeof(aws_policies) / sizeof(aws_policies[0]);
 
 unsigned aws_policy_level(const struct aws_policy *policy) {
-    enum { LEVEL_OF_OWN_POLICIES = 8, LEVEL_OF_LOGIN_POLICY = 11 };
 
     if (strcmp(policy->name, "SignInLocalDevelopmentAccess") == 0) {
         return LEVEL_OF_LOGIN_POLICY;

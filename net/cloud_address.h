@@ -9,14 +9,13 @@
 
 #include "base/errc.h"
 #include "base/limits.h"
+#include "model/levels.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 enum { CLOUD_NAMES = 64 };
-/* The lowest region level at which all nodes can parse the `policies` parameter. */
-enum { LEVEL_OF_POLICY_CHOICE = 8 };
 
 struct cloud_address {
     char text[LIMIT_PEER_ADDRESSES + 1]; /* the other members point into this buffer */

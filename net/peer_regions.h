@@ -10,16 +10,13 @@
 
 #include "base/errc.h"
 #include "base/limits.h"
+#include "model/levels.h"
 #include "storage/view.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
 struct peer_regions;
-
-/* The first region level at which a Peer record (storage/record.proto) stores the fields
- * `isolated`, `removals` and `was_cloud`. */
-enum { LEVEL_OF_PEER_MARKS = 8 };
 
 /* A line of the configuration. */
 struct peer {
@@ -58,6 +55,9 @@ bool peer_regions_know(struct peer_regions *regions, const char *name);
 bool peer_regions_have_cloud(struct peer_regions *regions, const char *name);
 /* The region may neither read nor change our identities, nor become their home. */
 bool peer_regions_is_isolated(struct peer_regions *regions, const char *name);
+/* Returns true for a peer that runs Redoubt and is not isolated. If this region shares its
+ * identities, it shares them with these peers. */
+bool peer_regions_trust(struct peer_regions *regions, const char *name);
 /* Nothing is to be shipped there for now. */
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name);
 /* Another one whenever anything has changed. */

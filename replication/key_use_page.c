@@ -15,8 +15,7 @@ bool key_uses_next_peer(struct peer_regions *regions, char name[LIMIT_REGION_NAM
     do {
         memcpy(after, name, strlen(name) + 1);
         peer_regions_next(regions, after, name);
-    } while (name[0] != '\0' &&
-             (peer_regions_is_isolated(regions, name) || peer_regions_have_cloud(regions, name)));
+    } while (name[0] != '\0' && !peer_regions_trust(regions, name));
     return name[0] != '\0';
 }
 

@@ -3,15 +3,13 @@
 #ifndef STORAGE_ACCESS_KEY_USES_H
 #define STORAGE_ACCESS_KEY_USES_H
 
+#include "model/levels.h"
 #include "storage/directory.h"
 #include "storage/directory.pb-c.h"
 #include "storage/txn.h"
 #include "storage/view.h"
 
 enum {
-    LEVEL_OF_ACCESS_KEY_USES = 11,
-    /* From this level on, the id of a use can also be the directory name of a role. */
-    LEVEL_OF_ROLE_USES = 12,
     ACCESS_KEY_USE_ID_MAX = 128,     /* IAM's limit for the id of an access key */
     ACCESS_KEY_USE_SERVICE_MAX = 63, /* a service's name is a label of a host name */
     /* One command or one page has at most this many uses, which take about 64 bytes each. */

@@ -7,6 +7,7 @@
 #ifndef STORAGE_DIRECTORY_H
 #define STORAGE_DIRECTORY_H
 
+#include "model/levels.h"
 #include "storage/directory.pb-c.h"
 #include "storage/txn.h"
 #include "storage/view.h"
@@ -78,8 +79,6 @@ view_each_directory_change(const struct view *view, uint64_t after, bool is_dele
                            bool (*each)(void *arg, uint64_t revision, const char *name), void *arg);
 
 enum {
-    /* The first region level with moves of the home by command, and with deactivation records. */
-    LEVEL_OF_HOME_MOVES = 9,
     /* All records of deactivated or deleted access keys share one row, which regions exchange as a
        whole. Each record takes about 40 to 80 bytes. */
     DEACTIVATIONS_MAX = 4096,

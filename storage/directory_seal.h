@@ -10,9 +10,8 @@
 #define STORAGE_DIRECTORY_SEAL_H
 
 #include "crypto/keyring.h"
+#include "model/levels.h"
 #include "storage/directory.h"
-
-enum { LEVEL_OF_OWNED_KEYS = 8 };
 
 /* The entry must be of a kind that has a secret (directory_secret). Appends to `out`. */
 MUSTCHECK enum errc directory_secret_seal(struct keyring *keyring, unsigned level,

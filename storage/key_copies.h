@@ -5,11 +5,11 @@
 #define STORAGE_KEY_COPIES_H
 
 #include "base/arena.h"
+#include "model/levels.h"
 #include "storage/txn.h"
 #include "storage/view.h"
 
 enum {
-    LEVEL_OF_KEY_COPIES = 12,
     /* The packed size of one region's copies, such as 10,000 keys with 2,000 different policies. */
     KEY_COPIES_BYTES_MAX = 4 * 1024 * 1024,
 };

@@ -12,11 +12,10 @@
 #include "base/arena.h"
 #include "base/world.h"
 #include "crypto/keyring.h"
+#include "model/levels.h"
 #include "storage/view.h"
 
 #include <string.h>
-
-enum { LEVEL_OF_MULTI_REGION_KEYS = 10 };
 
 #define KMS_MULTI_REGION_PREFIX "mrk-"
 enum { KMS_MULTI_REGION_DIGITS = 32 };

@@ -5,6 +5,7 @@
 #ifndef STORAGE_LIVES_H
 #define STORAGE_LIVES_H
 
+#include "model/levels.h"
 #include "model/replication_status.h"
 #include "storage/life.pb-c.h"
 #include "storage/view.h"
@@ -12,9 +13,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-/* The first region level that records incarnations. */
-enum { LEVEL_OF_LIVES = 7 };
 
 /* A region remembers this many of its incarnations. If a peer region knows none of them, the two
  * regions compare every secret that they replicate to each other. */

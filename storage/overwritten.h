@@ -4,11 +4,9 @@
 #ifndef STORAGE_OVERWRITTEN_H
 #define STORAGE_OVERWRITTEN_H
 
+#include "model/levels.h"
 #include "storage/txn.h"
 #include "storage/view.h"
-
-/* The first region level that keeps overwritten secrets. */
-enum { LEVEL_OF_OVERWRITTEN = 8 };
 
 /* The conflicts of failover groups have ids above this number, after all entries that expire. */
 #define OVERWRITTEN_CONFLICTS (UINT64_C(1) << 62)

@@ -11,12 +11,12 @@
 #define STORAGE_SIGN_OUTS_H
 
 #include "base/limits.h"
+#include "model/levels.h"
 #include "storage/directory.pb-c.h"
 #include "storage/txn.h"
 #include "storage/view.h"
 
 enum {
-    LEVEL_OF_SIGN_OUTS = 11,
     SIGN_OUT_BYTES = 32,
     SIGN_OUT_IDENTITY_MAX = 64, /* the length of an identity's id */
     /* These two limits apply to the records and, separately, to the used codes. Every request of a

@@ -6,16 +6,13 @@
 #define STORAGE_SUCCESSORS_H
 
 #include "base/limits.h"
+#include "model/levels.h"
 #include "storage/record.pb-c.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
 enum {
-    /* A region below this level records only the first successor of a secret. */
-    LEVEL_OF_SUCCESSORS = 8,
-    /* Below this level every successor pauses the rotation, and no caller can override that. */
-    LEVEL_OF_PLAIN_PROMOTIONS = 12,
     SUCCESSORS_MAX = LIMIT_PEERS,
     SUCCESSORS_TEXT = LIMIT_REGION_NAME + 32,
 };

@@ -21,9 +21,7 @@ static char *copy_of(struct arena *arena, const char *text) {
 }
 
 static bool can_ask(const struct op_context *context, const char *region) {
-    return context->shares_identities && peer_regions_know(context->regions, region) &&
-           !peer_regions_have_cloud(context->regions, region) &&
-           !peer_regions_is_isolated(context->regions, region);
+    return context->shares_identities && peer_regions_trust(context->regions, region);
 }
 
 static enum errc add_question(struct op_context *context, const char *region,

@@ -270,7 +270,7 @@ static enum errc admit_region(struct task *task) {
 
     in->principal = task->via == VIA_PEER ? task->peer_region : in->principal;
     task->record.is_skipped = task->record.is_quiet = true;
-    return key_change_trusts(task->service, in->principal)
+    return service_shares_identities(task->service, in->principal)
                ? OK
                : err_set(task->err, ERR_ACCESS_DENIED,
                          "%s does not share its identities with the calling region, so the two "

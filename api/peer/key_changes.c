@@ -111,9 +111,3 @@ bool key_change_report(const struct service *service, const struct key_change *c
     trail_tell(service->trail, &events);
     return true;
 }
-
-bool key_change_trusts(const struct service *service, const char *region) {
-    return service->identity_home != NULL && peer_regions_know(service->regions, region) &&
-           !peer_regions_have_cloud(service->regions, region) &&
-           !peer_regions_is_isolated(service->regions, region);
-}

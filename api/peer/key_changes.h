@@ -22,7 +22,4 @@ MUSTCHECK enum errc key_change_propose(const struct kms_site *site, struct key_c
  * the change's proposal was not applied. */
 bool key_change_report(const struct service *service, const struct key_change *change);
 
-/* Returns true if multi-Region keys may be shared with `region`. */
-bool key_change_trusts(const struct service *service, const char *region);
-
 #endif

@@ -27,7 +27,7 @@ static void add_receiver(struct key_copy_sender *sender, const char *region, siz
             return;
         }
     }
-    if (*n == ARRAY_LEN(sender->receivers) || !key_change_trusts(service, region) ||
+    if (*n == ARRAY_LEN(sender->receivers) || !service_shares_identities(service, region) ||
         peer_regions_is_paused(service->regions, region)) {
         return;
     }

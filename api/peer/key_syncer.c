@@ -81,7 +81,7 @@ static bool needs_exchange(struct key_syncer *syncer, const Redoubt__Key *key,
                            const Redoubt__KeyRegion *entry) {
     const struct service *service = syncer->service;
 
-    if (entry == NULL || entry->is_deleted || !key_change_trusts(service, entry->name) ||
+    if (entry == NULL || entry->is_deleted || !service_shares_identities(service, entry->name) ||
         peer_regions_is_paused(service->regions, entry->name)) {
         return false;
     }
@@ -113,7 +113,7 @@ static void check_trust(struct key_syncer *syncer, const Redoubt__Key *key,
     const bool is_new = kms_is_primary(key, entry->name) && kms_awaits_primary(&syncer->site, key);
 
     if (!(is_new || kms_is_primary(key, here)) || strcmp(entry->name, here) == 0 ||
-        key_change_trusts(syncer->service, entry->name) ||
+        service_shares_identities(syncer->service, entry->name) ||
         !kms_region_counts(syncer->site.view, entry)) {
         return;
     }

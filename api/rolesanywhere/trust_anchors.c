@@ -3,12 +3,11 @@
  * It does not record subjects, and refuses the operations on them. */
 #include "api/rolesanywhere/anywhere_resource.h"
 #include "crypto/pki/pki_trust.h"
+#include "model/levels.h"
 
 #include <string.h>
 
 #define BUNDLE "CERTIFICATE_BUNDLE"
-
-enum { LEVEL_OF_NOTIFICATION_SETTINGS = 12 };
 
 struct source_data {
     const char *certificates;

@@ -4,13 +4,11 @@
 #ifndef STATE_COMMANDS_DELETION_H
 #define STATE_COMMANDS_DELETION_H
 
+#include "model/levels.h"
 #include "storage/log_entry.h"
 
 #include <stdbool.h>
 #include <stdint.h>
-
-/* Below this region level, a node with a full disk refuses even commands that free space. */
-enum { LEVEL_OF_DELETIONS = 7 };
 
 bool command_makes_room(uint16_t type);
 /* Returns true if every command of the log entry frees space. */

@@ -4,14 +4,12 @@
 #ifndef STATE_COMMANDS_PARTS_H
 #define STATE_COMMANDS_PARTS_H
 
+#include "model/levels.h"
 #include "state/commands/command.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-/* The lowest region level at which a secret can be split across batches. */
-enum { LEVEL_OF_PARTS = 7 };
 
 /* Returns true if the replica has not received this version's value yet. */
 bool link_lacks(const Redoubt__Link *link, const Redoubt__Version *version);

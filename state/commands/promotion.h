@@ -6,13 +6,10 @@
 #ifndef STATE_COMMANDS_PROMOTION_H
 #define STATE_COMMANDS_PROMOTION_H
 
+#include "model/levels.h"
 #include "state/commands/command.h"
 
 #include <stdint.h>
-
-/* The lowest region level at which deleting a former primary can free its name for a replica of the
- * promoted secret. */
-enum { LEVEL_OF_GIFTS = 7 };
 
 /* Records that `told->region` has promoted its replica of the primary `secret`, or completes an
  * existing record of that promotion. A new record is added only if the promotion has just ended a

@@ -8,12 +8,11 @@
 #ifndef STATE_COMMANDS_REPLICA_KEY_H
 #define STATE_COMMANDS_REPLICA_KEY_H
 
+#include "model/levels.h"
 #include "storage/record.pb-c.h"
 
 #include <stdbool.h>
 #include <stdint.h>
-
-enum { LEVEL_OF_REPLICA_KEYS = 8 };
 
 /* Describes the replica's KMS key in *ret, which borrows from `replica`. Returns false if there is
  * nothing to report, because the replica uses the key that the primary specified. */

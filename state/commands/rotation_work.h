@@ -6,14 +6,11 @@
 #ifndef STATE_COMMANDS_ROTATION_WORK_H
 #define STATE_COMMANDS_ROTATION_WORK_H
 
+#include "model/levels.h"
 #include "state/commands/command.h"
 
 #include <stdbool.h>
 #include <stdint.h>
-
-/* From this level on a version that is current does not make a rotation a success whose steps are
- * not all done. */
-enum { LEVEL_OF_STEPS = 7 };
 
 /* What a rotation begins with. Borrows. */
 struct rotation_version {

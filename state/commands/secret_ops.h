@@ -4,6 +4,7 @@
 #ifndef STATE_COMMANDS_SECRET_OPS_H
 #define STATE_COMMANDS_SECRET_OPS_H
 
+#include "model/levels.h"
 #include "model/stages.h"
 #include "state/commands/command.pb-c.h"
 #include "storage/txn.h"
@@ -11,10 +12,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-/* From this level of the region on a secret that comes back has the date of creation that it had.
- */
-enum { LEVEL_OF_RETURNS = 7 };
 
 /* The secret that a (valid) ref means: its name, and its suffix where the ref has one. Owned by
  * the caller; NULL when there is none. */

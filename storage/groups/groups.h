@@ -3,14 +3,13 @@
 #ifndef STORAGE_GROUPS_GROUPS_H
 #define STORAGE_GROUPS_GROUPS_H
 
+#include "model/levels.h"
 #include "storage/group.pb-c.h"
 #include "storage/txn.h"
 #include "storage/view.h"
 
 #include <stdbool.h>
 #include <stdint.h>
-
-enum { LEVEL_OF_GROUPS = 9, LEVEL_OF_MAJORITIES = 10 };
 
 /* A change of any group is announced as a change of the outbox for one of these names, which no
  * region can have. GROUPS_WRITTEN means that only secrets have changed, and no group's record or

@@ -4,11 +4,9 @@
 #define TRANSFER_REGION_REPLICA_BATCH_H
 
 #include "base/buf.h"
+#include "model/levels.h"
 #include "transfer/region/cloud_context.h"
 #include "transfer/region/replica_history.h"
-
-/* Below this feature level, TOO_MANY_TAGS and QUOTA_THERE are recorded as DENIED_THERE. */
-enum { LEVEL_OF_CLOUD_REFUSALS = 8 };
 
 /* The pointers are borrowed. */
 struct replica_batch {

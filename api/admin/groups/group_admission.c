@@ -7,14 +7,8 @@
 
 #include <stdio.h>
 
-bool group_trusts(const struct service *service, const char *region) {
-    return service->identity_home != NULL && peer_regions_know(service->regions, region) &&
-           !peer_regions_is_isolated(service->regions, region) &&
-           !peer_regions_have_cloud(service->regions, region);
-}
-
 enum errc group_require_trust(struct task *task, const char *region) {
-    return group_trusts(task->service, region)
+    return service_shares_identities(task->service, region)
                ? OK
                : err_set(task->err, ERR_INVALID_PARAMETER,
                          "%s is not a peer of %s that runs Redoubt and shares its identities. See "
@@ -47,7 +41,8 @@ enum errc group_authorize(struct task *task, const char *group, const char *regi
         const bool is_member =
             own != NULL ? group_find_member(own->config, peer) != NULL : group != NULL;
 
-        if ((is_member || admin_how_has(regions, peer)) && group_trusts(task->service, peer)) {
+        if ((is_member || admin_how_has(regions, peer)) &&
+            service_shares_identities(task->service, peer)) {
             code = authorize_in(task, view, peer);
         }
         memcpy(after, peer, sizeof(after));
@@ -94,7 +89,7 @@ enum errc group_admit_peer(struct task *task) {
     if (task->record.identity == NULL) {
         return ERR_NO_MEMORY;
     }
-    return group_trusts(task->service, *principal)
+    return service_shares_identities(task->service, *principal)
                ? OK
                : err_set(task->err, ERR_ACCESS_DENIED,
                          "%s does not share its identities with the calling region, so the two "

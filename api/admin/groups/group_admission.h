@@ -16,9 +16,7 @@
 
 enum { GROUP_CALLER_MAX = 2048 }; /* the longest ARN that IAM allows */
 
-/* Returns true for a peer that may be a member of this region's groups. */
-bool group_trusts(const struct service *service, const char *region);
-/* Returns an error unless group_trusts the region. */
+/* Returns an error unless the region shares our identities, as every member must. */
 MUSTCHECK enum errc group_require_trust(struct task *task, const char *region);
 
 /* Refuses a signed request that the policies would refuse if it were signed for a member of

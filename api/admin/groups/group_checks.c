@@ -625,7 +625,7 @@ static void add_call(struct task *task, const char *region) {
     const bool is_reported = group_find_member(checks->config, task->service->region) != NULL &&
                              (is_primary(task) || is_checked(checks, task->service->region));
 
-    if (group_trusts(task->service, region)) {
+    if (service_shares_identities(task->service, region)) {
         checks->survey.calls[checks->survey.n_calls++] = task_call_new(task, &spec);
     } else if (!is_reported && group_require_trust(task, region) != OK) {
         collect_failure(task, region, take_error(task));

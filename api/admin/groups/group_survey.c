@@ -296,7 +296,7 @@ static bool is_to_be_asked(const struct task *task, const Redoubt__Group *group,
                            const char *region) {
     const struct group_survey *survey = task->work;
 
-    return group_trusts(task->service, region) &&
+    return service_shares_identities(task->service, region) &&
            ((survey->awaited != NULL && strcmp(region, survey->awaited) == 0) ||
             ((group == NULL || group_find_member(group->config, region) != NULL) &&
              (survey->skipped == NULL || !admin_how_has(survey->skipped, region))));
@@ -466,8 +466,8 @@ static void add_notice(struct task *task, const char *region) {
                                    .in = &in,
                                    .timeout_ms = LIMIT_PEER_CONNECT_MS};
 
-    if (strcmp(region, survey->ordered_in) != 0 && group_trusts(task->service, region) &&
-        survey->n_calls < LIMIT_PEERS) {
+    if (strcmp(region, survey->ordered_in) != 0 &&
+        service_shares_identities(task->service, region) && survey->n_calls < LIMIT_PEERS) {
         survey->calls[survey->n_calls++] = task_call_new(task, &spec);
     }
 }

@@ -1,0 +1,72 @@
+/* The region level from which each feature may be used. A region raises its level only when all its
+ * nodes know the new one (docs/upgrade.md). state/commands/command.c has the levels that this
+ * release supports, and the table of commands has the level of each command. */
+#ifndef MODEL_LEVELS_H
+#define MODEL_LEVELS_H
+
+/* Release 0.2.0 */
+enum {
+    /* A node with a full disk accepts commands that free space. */
+    LEVEL_OF_DELETIONS = 7,
+    /* Deleting a former primary can free its name for a replica of the promoted secret. */
+    LEVEL_OF_GIFTS = 7,
+    /* The region records its incarnations. */
+    LEVEL_OF_LIVES = 7,
+    /* A secret can be split across batches. */
+    LEVEL_OF_PARTS = 7,
+    /* A secret that comes back keeps its date of creation. */
+    LEVEL_OF_RETURNS = 7,
+    /* A rotation succeeds only when all its steps are done, even if its version is current. */
+    LEVEL_OF_STEPS = 7,
+};
+
+/* Release 0.3.0 */
+enum {
+    /* TOO_MANY_TAGS and QUOTA_THERE are recorded as such, instead of as DENIED_THERE. */
+    LEVEL_OF_CLOUD_REFUSALS = 8,
+    /* Every node sends a proof with its calls. Nodes of former releases send none. */
+    LEVEL_OF_NODE_PROOFS = 8,
+    /* The region keeps overwritten secrets. */
+    LEVEL_OF_OVERWRITTEN = 8,
+    /* The managed policies whose names begin with "Redoubt" exist. */
+    LEVEL_OF_OWN_POLICIES = 8,
+    /* The encryption of an access key's secret covers its account and user. */
+    LEVEL_OF_OWNED_KEYS = 8,
+    /* A Peer record stores the fields `isolated`, `removals` and `was_cloud`. */
+    LEVEL_OF_PEER_MARKS = 8,
+    /* The address of a region that is AWS can have the parameter `policies`. */
+    LEVEL_OF_POLICY_CHOICE = 8,
+    /* A replica's region reports the KMS key that it uses. */
+    LEVEL_OF_REPLICA_KEYS = 8,
+    /* The region records every successor of a secret, instead of only the first. */
+    LEVEL_OF_SUCCESSORS = 8,
+
+    LEVEL_OF_GROUPS = 9,
+    /* The home of the identities moves by command, and deactivations have records. */
+    LEVEL_OF_HOME_MOVES = 9,
+
+    /* A failover group can acknowledge writes by a majority. */
+    LEVEL_OF_MAJORITIES = 10,
+    LEVEL_OF_MULTI_REGION_KEYS = 10,
+
+    /* The region records when each access key was last used. */
+    LEVEL_OF_ACCESS_KEY_USES = 11,
+    /* The managed policy SignInLocalDevelopmentAccess exists. */
+    LEVEL_OF_LOGIN_POLICY = 11,
+    /* A session can be signed out. */
+    LEVEL_OF_SIGN_OUTS = 11,
+};
+
+/* Not released yet */
+enum {
+    /* Members of a failover group keep copies of each other's key policies. */
+    LEVEL_OF_KEY_COPIES = 12,
+    /* A trust anchor stores its notification settings. */
+    LEVEL_OF_NOTIFICATION_SETTINGS = 12,
+    /* A promotion need not pause the rotation of the primary, and a caller can override a pause. */
+    LEVEL_OF_PLAIN_PROMOTIONS = 12,
+    /* The id of a recorded use can also be the directory name of a role. */
+    LEVEL_OF_ROLE_USES = 12,
+};
+
+#endif
