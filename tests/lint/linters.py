@@ -69,8 +69,19 @@ def report(commands: list[list[str]], folder: pathlib.Path) -> int:
     return 1 if found else 0
 
 
+def changed_code(commit: str) -> set[str]:
+    """Returns the C files that are new or changed. A move does not count, nor does a change of #include lines."""
+    paths, path = files_since(commit, "A"), ""
+    for line in git("diff", "--unified=0", "--diff-filter=MR", "-M", "-l0", commit, "--", "*.c"):
+        if line.startswith("+++ b/"):
+            path = line.removeprefix("+++ b/")
+        elif re.match(r"[+-](?!--|#include|$)", line):
+            paths.add(path)
+    return paths
+
+
 def c_sources(options: argparse.Namespace) -> set[str]:
-    paths = git("ls-files", "--cached", "--others", "--exclude-standard") if options.unchanged else files_since(RELEASES[PREVIOUS], "AMR")
+    paths = git("ls-files", "--cached", "--others", "--exclude-standard") if options.unchanged else changed_code(RELEASES[PREVIOUS])
     return {path for path in paths if path.endswith(".c")}
 
 
