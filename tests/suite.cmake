@@ -60,22 +60,28 @@ function(suite_test name)
 endfunction()
 
 # suite_pytest(NAME FILE [OPTIONS pytest-option...] ...) runs a pytest file as one test, and takes the other arguments of suite_test().
-# The file's marked cases become tests of their own: NAME.slow, NAME.full and NAME.all. pytest.ini describes the marks.
+# The file's marked cases become tests of their own: NAME.slow, NAME.full, NAME.all and NAME.simulated. pytest.ini describes the marks.
 function(suite_pytest name file)
   cmake_parse_arguments(PARSE_ARGV 2 test "" "RELEASE;DEV;TSAN" "OPTIONS;PACKAGES")
   set(pytest ${PYTHON} -m pytest -q ${file} ${test_OPTIONS})
   set(shared ${test_UNPARSED_ARGUMENTS} PACKAGES python3-pytest ${test_PACKAGES})
-  suite_test(${name} COMMAND ${pytest} -m "not slow and not tier_full and not tier_all"
-             RELEASE "${test_RELEASE}" DEV "${test_DEV}" TSAN "${test_TSAN}" ${shared})
-
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
-  file(STRINGS ${file} marks REGEX "mark\\.(slow|tier_)")
+  file(STRINGS ${file} marks REGEX "mark\\.(slow|tier_|simulated)")
   set(sanitized "")
   if(test_DEV)
     set(sanitized all)
   endif()
+
+  set(real "")
+  if(marks MATCHES "mark\\.simulated")
+    set(real " and also_real")
+    suite_test(${name}.simulated COMMAND simulate ${pytest} RELEASE full ${shared})
+    suite_test(${name}.all COMMAND ${pytest} -m "not also_real" RELEASE all DEV "${sanitized}" ${shared})
+  endif()
+  suite_test(${name} COMMAND ${pytest} -m "not slow and not tier_full and not tier_all${real}"
+             RELEASE "${test_RELEASE}" DEV "${test_DEV}" TSAN "${test_TSAN}" ${shared})
   if(marks MATCHES "mark\\.slow")
-    suite_test(${name}.slow COMMAND ${pytest} -m "slow and not tier_all" RELEASE full DEV "${sanitized}" ${shared})
+    suite_test(${name}.slow COMMAND ${pytest} -m "slow and not tier_all${real}" RELEASE full DEV "${sanitized}" ${shared})
   endif()
   foreach(tier full all)
     if(marks MATCHES "mark\\.tier_${tier}")

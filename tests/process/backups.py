@@ -27,8 +27,9 @@ def backup(cluster, node, verb, *arguments, fails=False, text=None):
 
 def make_recovery_key(folder):
     """As docs/root-key.md says. (private half, public half)"""
-    subprocess.run("umask 077; openssl genpkey -quiet -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out recovery.pem && "
-                   "openssl pkey -in recovery.pem -pubout -out recovery.pub", shell=True, check=True, cwd=folder)
+    for command in ("openssl genpkey -quiet -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out recovery.pem",
+                    "openssl pkey -in recovery.pem -pubout -out recovery.pub"):
+        subprocess.run(command.split(), check=True, cwd=folder, umask=0o077)
     return folder / "recovery.pem", folder / "recovery.pub"
 
 

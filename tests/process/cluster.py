@@ -20,11 +20,9 @@ import time
 import urllib.error
 import urllib.request
 
-import boto3
-import botocore.config
-
 import background
 import evidence
+import simulator
 from timing import late
 
 BINARY = os.environ.get("REDOUBT_BINARY") or str(pathlib.Path(__file__).resolve().parents[2] / "build" / "redoubt")
@@ -112,6 +110,7 @@ def wait_idle(sockets, seconds=WAIT_SECONDS):
 def create_client(service, **options):
     """All clients share boto3's default session, because a new session reads the services' models again. Threads may share a client, but they
     must not create clients at the same time."""
+    import boto3  # the simulated worlds do not use it, and loading it would take longer than many of them run
     with MAKING_CLIENTS:
         return boto3.client(service, **options)
 
@@ -228,6 +227,11 @@ class Cluster:
         """Where this node listens."""
         return "127.0.0.1"
 
+    def simulated_host(self, name):
+        """Returns the number of the node's machine in the simulator."""
+        region, _, number = name.partition("/")
+        return 1 + PORT_STEP * self.regions.index(region) + int(number or 0)
+
     def binary(self, name):
         return self.binaries.get(self.node(name), BINARY)
 
@@ -260,10 +264,11 @@ class Cluster:
             resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         for node in self.nodes_of(*names):
             assert node not in self.processes, f"{node} runs already"
+            host = simulator.environment(self.simulated_host(node)) if simulator.IS_SIMULATED else {}
             with open(self.log_path(node), "ab") as log:
                 self.processes[node] = subprocess.Popen(
                     self.command(node),
-                    stdout=log, stderr=log, env={**BIND_NOW, **os.environ, **(env or {})}, preexec_fn=limit if files else None)
+                    stdout=log, stderr=log, env={**BIND_NOW, **os.environ, **host, **(env or {})}, preexec_fn=limit if files else None)
         if wait:
             for name in names or self.regions:
                 self.wait_ready(name)
@@ -358,7 +363,7 @@ class Cluster:
             self.processes[node].send_signal(signal.SIGSTOP)
             self.paused.add(node)
         # On a busy machine the other threads run on until the one that takes the signal gets its turn.
-        for node in self.nodes_of(name):
+        for node in () if simulator.IS_SIMULATED else self.nodes_of(name):
             eventually(lambda node=node: threads_are_stopped(self.processes[node].pid), what=f"{node} stops")
 
     def resume(self, name):
@@ -409,6 +414,7 @@ class Cluster:
 
     def client(self, region, via=None, retries=0, service="secretsmanager", **kwargs):
         """boto3 for `region`, through the endpoint of `via` (a region or a node; its own by default)."""
+        import botocore.config
         return create_client(
             service, region_name=region, endpoint_url=self.endpoint(via or region),
             aws_access_key_id=kwargs.pop("access_key", self.access_key),

@@ -3,6 +3,7 @@ import re
 
 import pytest
 
+import simulator
 from evidence import CRASH
 
 # A program that SIGABRT or SIGSEGV has ended has one of these exit statuses in Python or in a shell.
@@ -30,6 +31,8 @@ def why_final(item: pytest.Item, error: BaseException, report: pytest.TestReport
     messages = "\n".join(f"{type(each).__name__}: {each}" for each in errors)
     if CRASH_STATUS.search(messages) or CRASH.search("\n".join([messages, report.capstdout, report.capstderr, *log_lines])):
         return "a crash or a sanitizer's report"
+    if simulator.IS_SIMULATED:
+        return "load cannot change a simulation"
     if mark := item.get_closest_marker("never_repeated"):
         return mark.args[0]
     if any(type(each).__name__ == "Violation" for each in errors):

@@ -7,6 +7,7 @@ import botocore.exceptions
 import pytest
 
 import groups
+import simulator
 from administrator import records
 from clock import Clock
 from cluster import Cluster, eventually
@@ -19,6 +20,8 @@ AUTOMATIC = 'redoubt_failover_group_takeovers_total{cause="automatic"}'
 # A primary that cannot serve is replaced after 6 seconds, and a silent one after 2.
 PAST_UNABLE, PAST_SILENT = 9, 4
 COUNTER = itertools.count()
+
+pytestmark = pytest.mark.simulated
 
 
 @contextlib.contextmanager
@@ -89,6 +92,7 @@ def expect_unmoved(cluster):
     assert (group["primary"], group["epoch"], takeovers(cluster), log_lines(cluster, "group.candidate")) == (EAST, 1, [], [])
 
 
+@pytest.mark.also_real
 def test_a_dead_primary_is_replaced_and_does_not_take_the_group_back():
     with deployment("--prefer", f"{EAST},{EUROPE}") as cluster:
         value = write(cluster, EAST)
@@ -113,7 +117,6 @@ def test_a_dead_primary_is_replaced_and_does_not_take_the_group_back():
 
 # --- Faults that must cause a failover ---
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["cut", "one-way", "frozen"])
 def test_a_silent_primary_is_replaced(fault):
     with deployment(nodes=3) as cluster:
@@ -131,7 +134,6 @@ def test_a_silent_primary_is_replaced(fault):
         assert groups.wait_settled(cluster, EAST)["primary"] == WEST and len(log_lines(cluster, "group.candidate")) == 1
 
 
-@pytest.mark.slow
 def test_a_primary_without_a_quorum_is_replaced():
     with deployment(nodes=3) as cluster:
         with within(12, "the failover", at_least=5):
@@ -140,6 +142,7 @@ def test_a_primary_without_a_quorum_is_replaced():
             expect_failover(cluster, WEST, "unable")
 
 
+@pytest.mark.also_real
 @pytest.mark.slow
 def test_a_sealed_primary_is_replaced():
     with deployment() as cluster:
@@ -147,7 +150,6 @@ def test_a_sealed_primary_is_replaced():
         expect_failover(cluster, WEST, "unable")
 
 
-@pytest.mark.slow
 def test_a_primary_with_a_full_disk_is_replaced():
     with deployment(nodes=3) as cluster:
         for node in cluster.nodes_of(EAST):
@@ -159,7 +161,6 @@ def test_a_primary_with_a_full_disk_is_replaced():
         expect_failover(cluster, WEST, "unable")
 
 
-@pytest.mark.slow
 def test_a_primary_that_cannot_call_a_majority_is_replaced():
     """The members still reach the primary, as behind a firewall that blocks only its outgoing connections."""
     with deployment() as cluster:
@@ -167,7 +168,6 @@ def test_a_primary_that_cannot_call_a_majority_is_replaced():
         expect_failover(cluster, WEST, "unable")
 
 
-@pytest.mark.slow
 def test_a_member_that_cannot_store_a_secret_comes_last():
     with deployment("--prefer", WEST) as cluster:
         for region in (EAST, EUROPE):
@@ -180,7 +180,6 @@ def test_a_member_that_cannot_store_a_secret_comes_last():
         assert cluster.client(EUROPE).get_secret_value(SecretId="app/keyed")["SecretString"] == "keyed"
 
 
-@pytest.mark.slow
 def test_a_stuck_candidate_is_replaced():
     """WEST does not know that it lacks a key until it pulls the secret from EUROPE."""
     with deployment() as cluster:
@@ -194,7 +193,6 @@ def test_a_stuck_candidate_is_replaced():
         assert cluster.client(EUROPE).get_secret_value(SecretId="app/keyed")["SecretString"] == "keyed"
 
 
-@pytest.mark.slow
 def test_a_restarted_primary_that_cannot_finish_is_replaced():
     with deployment() as cluster:
         cluster.pause(EUROPE)  # WEST alone cannot replace EAST during its restart
@@ -205,7 +203,6 @@ def test_a_restarted_primary_that_cannot_finish_is_replaced():
         expect_failover(cluster, WEST, "stuck")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("stage", ["fenced", "promised"])
 def test_a_switchover_to_a_region_that_dies_does_not_stall(stage):
     """The delay gives the test the time to kill the target in each stage."""
@@ -225,7 +222,6 @@ def test_a_switchover_to_a_region_that_dies_does_not_stall(stage):
 
 # --- Faults that must not cause a failover ---
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", [links(*both_ways((EAST, WEST)), cut=True), links((EAST, WEST), cut=True), links((WEST, EAST), cut=True),
                                    links(*both_ways((WEST, EUROPE)), cut=True), links(*both_ways((EAST, WEST)), delay_ms=3000),
                                    links(*itertools.permutations((EAST, WEST, EUROPE), 2), delay_ms=1500),
@@ -240,7 +236,6 @@ def test_a_faulty_link_causes_no_failover(fault):
         expect_unmoved(cluster)
 
 
-@pytest.mark.slow
 def test_paused_regions_cause_no_failover():
     with deployment() as cluster:
         for regions, seconds in (([WEST], PAST_SILENT), ([WEST, EUROPE], PAST_UNABLE), ([EAST], 1), ([EAST, WEST, EUROPE], PAST_SILENT)):
@@ -253,7 +248,6 @@ def test_paused_regions_cause_no_failover():
         expect_unmoved(cluster)
 
 
-@pytest.mark.slow
 def test_paused_replication_causes_no_failover():
     with deployment() as cluster:
         for verb, seconds in (("pause", 25 + PAST_UNABLE), ("resume", 1)):  # HEALTH_EXCHANGE_MS
@@ -263,7 +257,6 @@ def test_paused_replication_causes_no_failover():
         expect_unmoved(cluster)
 
 
-@pytest.mark.slow
 def test_elections_and_a_rolling_restart_cause_no_failover():
     """EUROPE is cut off from the primary, so that one wrong suspicion in WEST would be enough."""
     with deployment(nodes=3) as cluster:
@@ -283,12 +276,14 @@ def test_elections_and_a_rolling_restart_cause_no_failover():
         expect_unmoved(cluster)
 
 
+@pytest.mark.also_real
 @pytest.mark.slow
 def test_clock_jumps_neither_cause_nor_delay_a_failover():
     clocks = {}
 
     def environment(cluster, region):
-        return clocks.setdefault(region, Clock(cluster.folder, region)).environment()
+        clocks[region] = simulator.Clock(cluster.simulated_host(region)) if simulator.IS_SIMULATED else Clock(cluster.folder, region)
+        return clocks[region].environment()
     with deployment(env=environment) as cluster:
         for shift in (3600, -3600):
             clocks[WEST].move(shift)

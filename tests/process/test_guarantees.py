@@ -21,7 +21,9 @@ NAME = groups.PREFIX + "db"
 OPTIONS = {"replicas": None, "acks_1": (), "majority": ("--acks", "majority"), "automatic": ("--acks", "majority", "--automatic")}
 ELECTION_SECONDS, FAILOVER_SECONDS = 5, 10  # the page promises these limits
 
-pytestmark = [pytest.mark.parametrize("mode", OPTIONS), pytest.mark.never_repeated("a check for lost data")]
+pytestmark = [pytest.mark.simulated, pytest.mark.never_repeated("a check for lost data")]
+each_mode = pytest.mark.parametrize("mode", OPTIONS)
+each_mode_and_real = pytest.mark.parametrize("mode", [pytest.param(mode, marks=[pytest.mark.also_real] * (mode == "automatic")) for mode in OPTIONS])
 
 
 class Deployment:
@@ -119,6 +121,7 @@ def start(cluster, *nodes):
     cluster.spoil({})
 
 
+@each_mode_and_real
 def test_a_node_is_lost(mode):
     with deployment(mode, nodes=3) as site:
         leader, survivor = site.cluster.wait_leader(EAST), site.cluster.followers(EAST)[0]
@@ -130,6 +133,7 @@ def test_a_node_is_lost(mode):
         assert site.primary(WEST) == EAST
 
 
+@each_mode
 def test_a_quorum_is_away(mode):
     with deployment(mode, nodes=3) as site:
         cluster = site.cluster
@@ -172,6 +176,7 @@ def assert_state_after_going_back(site, via):
         site.write(via, "after")
 
 
+@each_mode
 def test_a_quorum_is_lost(mode):
     with deployment(mode, nodes=3) as site:
         cluster = site.cluster
@@ -189,6 +194,7 @@ def test_a_quorum_is_lost(mode):
         assert_state_after_going_back(site, survivor)
 
 
+@each_mode_and_real
 def test_the_primary_region_is_lost(mode):
     with deployment(mode) as site:
         site.cut(EAST, WEST, *[] if site.needs_majority else [EUROPE])
@@ -204,6 +210,7 @@ def test_the_primary_region_is_lost(mode):
         site.wait_value("after" if site.is_group else "first", EUROPE)
 
 
+@each_mode
 def test_another_region_is_lost(mode):
     with deployment(mode) as site:
         burn(site.cluster, EUROPE)
@@ -211,6 +218,7 @@ def test_another_region_is_lost(mode):
         site.assert_kept("after", at=(EAST, WEST))
 
 
+@each_mode
 def test_a_region_restarts_while_another_is_lost(mode):
     with deployment(mode) as site:
         site.cluster.kill(EUROPE)
@@ -223,6 +231,7 @@ def test_a_region_restarts_while_another_is_lost(mode):
         site.assert_kept("after")
 
 
+@each_mode
 def test_a_link_is_cut(mode):
     with deployment(mode) as site:
         site.cut(EAST, WEST)
@@ -234,6 +243,7 @@ def test_a_link_is_cut(mode):
         site.assert_kept("during")
 
 
+@each_mode_and_real
 def test_the_primary_is_cut_off(mode):
     with deployment(mode) as site:
         site.cut(EAST, WEST, EUROPE)
@@ -249,6 +259,7 @@ def test_the_primary_is_cut_off(mode):
         site.assert_kept(*["inside"] * (not site.needs_majority), *["outside"] * site.is_automatic, "after")
 
 
+@each_mode
 def test_a_disk_is_lost(mode):
     with deployment(mode, nodes=3) as site:
         cluster = site.cluster
@@ -264,6 +275,7 @@ def test_a_disk_is_lost(mode):
         site.assert_kept("before", "after", at=(leader, WEST, EUROPE))
 
 
+@each_mode_and_real
 def test_all_disks_go_back_in_time(mode):
     with deployment(mode) as site:
         cluster = site.cluster
@@ -282,6 +294,7 @@ def test_all_disks_go_back_in_time(mode):
         assert_state_after_going_back(site, EAST)
 
 
+@each_mode
 def test_a_secret_is_deleted_by_mistake(mode):
     with deployment(mode, has_backups=True) as site:
         cluster, client = site.cluster, site.client(EAST)
@@ -301,6 +314,7 @@ def test_a_secret_is_deleted_by_mistake(mode):
         site.assert_kept("before", at=() if site.is_group else (EAST,))
 
 
+@each_mode
 def test_a_takeover_is_forced_by_mistake(mode):
     """The operator forces a region that is itself cut off, while the primary still acknowledges writes."""
     with deployment(mode) as site:

@@ -5,10 +5,12 @@ import time
 import warnings
 from collections.abc import Iterator
 
+import simulator
+
 
 def late(message: str) -> None:
-    """Reports a missed limit. The test fails, unless tests/run is going to measure it again alone."""
-    if "REDOUBT_CROWDED" not in os.environ:
+    """Reports a missed limit. The test fails, unless tests/run is going to measure it again alone. Load cannot delay a simulated test."""
+    if "REDOUBT_CROWDED" not in os.environ or simulator.IS_SIMULATED:
         raise AssertionError(message)
     warnings.warn(f"LATE: {message}")
 

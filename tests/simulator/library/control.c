@@ -1,0 +1,26 @@
+/* The functions by which a simulated test causes faults. tests/process/simulator.py calls them. */
+#include "library.h"
+
+static struct host *find_host(unsigned number) {
+    if (number >= HOSTS_MAX) {
+        die("the simulator supports only %d hosts", HOSTS_MAX);
+    }
+    return &sim->hosts[number];
+}
+
+EXPORT void simulator_set_link(unsigned from, unsigned to, uint64_t delay, bool is_cut) {
+    (void)find_host(to);
+    find_host(from)->to[to] = (struct link){.delay = delay, .is_cut = is_cut};
+}
+
+EXPORT void simulator_set_clock(unsigned host, int64_t offset) {
+    find_host(host)->clock_offset = offset;
+}
+
+EXPORT void simulator_set_disk(unsigned host, uint64_t sync_time) {
+    find_host(host)->sync_time = sync_time;
+}
+
+EXPORT uint64_t simulator_fingerprint(void) {
+    return sim->fingerprint;
+}
