@@ -59,6 +59,6 @@ foreach(name admin admin_audit admin_task compare failover identity_move region_
   target_link_options(unit_api_admin_${name} PRIVATE -Wl,--allow-multiple-definition)
 endforeach()
 
-foreach(part sim sim_kit sim_region sim_world simulator spec policy fuzz process api lint runner)
+foreach(part sim sim_kit sim_region sim_world simulator worlds spec policy fuzz process api lint runner)
   add_subdirectory(${part})
 endforeach()

@@ -48,7 +48,7 @@ class Functions:
     def steps(self, token=None):
         return [event["Step"] for _, event in self.calls if token in (None, event["ClientRequestToken"])]
 
-    def open(self, port=0):
+    def open(self, port=0, poll_interval=0.05):
         """Again on the same port after close(), for an endpoint that was away."""
         functions = self
 
@@ -61,7 +61,7 @@ class Functions:
             def log_message(self, *arguments):
                 pass
         self.server = Server(("127.0.0.1", port), Door)
-        threading.Thread(target=self.server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True).start()
+        threading.Thread(target=self.server.serve_forever, kwargs={"poll_interval": poll_interval}, daemon=True).start()
         return self
 
     def close(self):

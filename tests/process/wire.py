@@ -22,7 +22,8 @@ class Answer:
         self.status = int(lines[0].split(" ")[1])
         self.lines = lines[1:]
         self.headers = {line.split(":", 1)[0].lower(): line.split(":", 1)[1].strip() for line in self.lines}
-        self.json = json.loads(self.body) if self.body else {}
+        self.is_xml = self.body.startswith(b"<")
+        self.json = json.loads(self.body) if self.body.startswith((b"{", b"[")) else {}
 
     @property
     def code(self):

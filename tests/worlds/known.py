@@ -1,0 +1,67 @@
+"""The faults that the worlds find and that are not fixed yet. A violation that no row explains fails the run.
+
+test_worlds.py requires that every row still appears. Whoever fixes a fault must therefore delete its row."""
+import dataclasses
+
+
+@dataclasses.dataclass(frozen=True)
+class Known:
+    name: str
+    description: str
+    checks: str  # the row explains a violation of one of these checks
+    circumstances: str  # that has all these words; "one|other" needs either word, and "!word" forbids it
+    seeds: tuple[int, ...]  # at least one of these worlds shows the fault
+
+    def explains(self, violation):
+        def holds(word):
+            return word[1:] not in violation["circumstances"] if word[0] == "!" else bool(set(word.split("|")) & set(violation["circumstances"]))
+        return violation["check"] in self.checks.split() and all(map(holds, self.circumstances.split()))
+
+
+IDENTITIES = "identity-kept identity-writes"
+# The first row that fits explains a violation, so the narrower rows come first.
+KNOWN = [
+    Known("replaced-region", "Clients that sign for a region fail after that region has been replaced.",
+          f"writes secret-kept key-calls {IDENTITIES}", "signing-region-removed", (90, 97)),
+    Known("tokens", "A page token or a cursor works only in the member that issued it.",
+          "token", "other-member", (44, 38)),
+    Known("not-current", "A member that is cut off does not tell balancers.",
+          "current", "", (64, 24)),
+    Known("key-calls", "KMS calls fail while the region for which they are signed is away.",
+          "key-calls", "signing-region-away", (69, 24)),
+    Known("wrong-clock", "A member passes on the refusals of a signing region whose clock is wrong.",
+          "secret-kept identity-kept", "unanswered during-clock signing-region-away !local-key", (69, 46)),
+
+    Known("restart", "Writes stop if one region restarts while another is away.",
+          "writes", "restarted impaired", (30, 19)),
+    Known("unknown-group", "A member that has gone back to before its group answers as if it were right.",
+          "writes secret-kept", "before-group unknown-secret|wrong-state", (2, 30)),
+    Known("restored-primary", "Writes stop in a healthy group after a member has gone back to before a KMS key.",
+          "writes", "before-key !impaired", (64, 142)),
+    Known("local-key", "A key that only one region has keeps restarted members from recovering, which takes the group's majority away.",
+          "writes", "local-key !before-key", (8, 244)),
+    Known("local-key-secret", "A secret under such a key does not fail over, and keeps a new member out.",
+          "secret-kept replacement", "local-key keyed|during-destroy", (44, 79)),
+    Known("lost-key", "A member that has gone back to before a key never gets that key again.",
+          "writes secret-kept replacement", "before-key keyed|impaired", (64, 26)),
+    Known("lost-group", "A member that has gone back to before its group does not count for a majority.",
+          "writes secret-kept", "before-group", (2, 75)),
+
+    Known("returning-home", "A region that has made itself the home unheard returns, and erases changes that a majority had.",
+          "identity-kept", "seen-by-majority home-moved !snapshot !restore !rebuild", (980,)),
+    Known("cut-off-home", "A home acknowledges changes that only it has, and loses them.",
+          "identity-kept", "!seen-by-majority home-moved", (38, 25)),
+    Known("restored-home", "A home that goes back in time takes the identities of all regions back.",
+          IDENTITIES, "snapshot|restore", (11, 40)),
+    Known("rebuilt-home", "A rebuilt home stays the home, and has no identities.",
+          IDENTITIES, "rebuild", (45, 68)),
+    Known("sick-home", "A home whose disk hangs or whose clock is wrong is not replaced, so no identity can be changed.",
+          "identity-writes", "during-disk|during-clock", (69, 46)),
+    Known("silent-status", "`status` reports no problem after changes of identities have been lost.",
+          "status", "identity-lost", (38, 186)),
+]
+
+
+def explain(violation):
+    """Returns the first row that explains a violation, or None."""
+    return next((known for known in KNOWN if known.explains(violation)), None)

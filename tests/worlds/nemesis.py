@@ -1,0 +1,276 @@
+"""Causes the faults of a world, and knows which regions they leave healthy. No step is written for a particular fault of the product."""
+import dataclasses
+import datetime
+import itertools
+import math
+import re
+import shutil
+import signal
+import time
+from collections.abc import Callable
+
+import simulator
+from groups import GROUP
+
+RECOVERY_SECONDS = 15  # a region that has restarted needs this long with all other members, at most
+AMBUSH_SECONDS = 12
+TRANSITION = re.compile(r"event=(group\.takeover|directory\.move) ")
+# None of these commands may lose anything, wherever and whenever it runs.
+ORDERS = ("switchover --to {region}", "switchover --to {region}", "switchover --to {region} --group {group}", "region move-home {region}",
+          "failover --to {region} --dry-run", "failover-group test {group}", "failover-group conflicts", "region diff {own} {other} --heal",
+          "region rejoin", "region promote {other} --dry-run")
+
+
+@dataclasses.dataclass
+class Fault:
+    kind: str
+    text: str
+    nodes: set[str] = dataclasses.field(default_factory=set)  # the nodes that cannot serve
+    cuts: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # directions between nodes
+    holds_machine: bool = False  # no other fault may stop or start these nodes
+    undo: Callable[[], object] | None = lambda: None  # None if the fault is permanent
+
+
+class Nemesis:
+    def __init__(self, world):
+        self.world, self.deployment, self.rng = world, world.deployment, world.nemesis_rng
+        self.active = []
+        self.spare = list(world.plan.spare)
+        self.snapshots = []  # (region, time, folder)
+        self.damaged = set()  # regions that have lost data, until the world has verified them
+        self.restarted = set()  # regions that have restarted completely, until they have had time to recover
+        self.last_change = time.monotonic()
+        self.last_cure = -math.inf
+
+    # ---- what the faults leave ----
+
+    def impaired_nodes(self):
+        return {node for fault in self.active for node in fault.nodes}
+
+    def working_regions(self):
+        """Returns the members that have a quorum of healthy nodes."""
+        impaired = self.impaired_nodes()
+        return [region for region in self.deployment.members if 2 * len(set(self.deployment.nodes_of(region)) - impaired) > self.deployment.n_nodes]
+
+    def are_linked(self, first, second):
+        """An isolation does not count, because it impairs its nodes."""
+        cuts = (cut for fault in self.active if fault.kind == "cut" for cut in fault.cuts)
+        return not any({first, second} == set(map(self.deployment.region_of, cut)) for cut in cuts)
+
+    def has_majority(self):
+        candidates = [region for region in self.working_regions() if region not in self.damaged]
+        return any(all(self.are_linked(*pair) for pair in itertools.combinations(regions, 2))
+                   for regions in itertools.combinations(candidates, len(self.deployment.members) // 2 + 1))
+
+    def serving_nodes(self):
+        """Returns a node of each member that must serve: the member works, and no link of it is cut."""
+        impaired = self.impaired_nodes()
+        regions = [region for region in self.working_regions() if all(self.are_linked(region, other) for other in self.deployment.members)]
+        return [next(node for node in self.deployment.nodes_of(region) if node not in impaired) for region in regions if self.has_majority()]
+
+    def isolated_nodes(self):
+        """Returns the running nodes that have heard nothing from any other member."""
+        deployment, cuts = self.deployment, {cut for fault in self.active for cut in fault.cuts}
+        return [node for node in deployment.nodes_of(*deployment.members) if node in self.idle_machines(node)
+                and all((other, node) in cuts for other in deployment.nodes_of() if deployment.region_of(other) != deployment.region_of(node))]
+
+    def idle_machines(self, name):
+        return set(self.deployment.nodes_of(name)) - {node for fault in self.active if fault.holds_machine for node in fault.nodes}
+
+    # ---- steps ----
+
+    def step(self):
+        """Begins a fault or ends one. The more faults are active, the more likely an end is."""
+        curable = [fault for fault in self.active if fault.undo]
+        self.forget_recovered_restarts()
+        if self.rng.random() < 1 - 0.7**(len(curable)**2):
+            self.end(self.rng.choice(curable))
+        else:
+            getattr(self, self.rng.choice(self.world.plan.faults))()
+        self.last_change = time.monotonic()
+
+    def ambush(self):
+        """Waits for a region to log a change of its role, and strikes that region at once. Faults at such moments are rare by chance."""
+        def size(node):
+            return self.deployment.log_path(node).stat().st_size
+        sizes = {node: size(node) for node in self.deployment.nodes_of(*self.deployment.members)}
+        while len(self.active) == 1 and time.monotonic() < self.last_change + AMBUSH_SECONDS:
+            time.sleep(0.01)
+            for node in [node for node in sizes if size(node) > sizes[node]]:
+                text, sizes[node] = self.deployment.log_path(node).read_bytes()[sizes[node]:].decode(), size(node)
+                if TRANSITION.search(text) and self.idle_machines(node) and self.rng.random() < 0.5:
+                    self.rng.choice((self.isolate, self.kill))(node)
+                    self.last_change = time.monotonic()
+                    return
+
+    def heal(self):
+        for fault in [fault for fault in self.active if fault.undo]:
+            self.end(fault)
+        self.last_change = time.monotonic()
+
+    def begin(self, fault):
+        self.world.trace(f"FAULT {fault.text}")
+        self.active.append(fault)
+        self.deployment.set_cuts({cut for fault in self.active for cut in fault.cuts})
+
+    def end(self, fault):
+        self.world.trace(f"FAULT ENDS: {fault.text}")
+        fault.undo()
+        self.active.remove(fault)
+        self.last_cure = time.monotonic()
+        self.deployment.set_cuts({cut for fault in self.active for cut in fault.cuts})
+
+    def forget_recovered_restarts(self):
+        is_whole = len(self.working_regions()) == len(self.serving_nodes()) == len(self.deployment.members)
+        if is_whole and time.monotonic() - self.last_change > RECOVERY_SECONDS:
+            self.restarted.clear()
+
+    def choose_machines(self, whole_region=False):
+        """Returns a member or one of its nodes that no fault has stopped, or None."""
+        names = self.deployment.members + ([] if whole_region or self.deployment.n_nodes == 1 else self.deployment.nodes_of(*self.deployment.members))
+        names = [name for name in names if self.idle_machines(name) == set(self.deployment.nodes_of(name))]
+        return self.rng.choice(names) if names else None
+
+    def hold(self, kind, name, undo, detail=""):
+        self.begin(Fault(kind, f"{kind} {name}{detail}", nodes=set(self.deployment.nodes_of(name)), holds_machine=True, undo=undo))
+
+    def start(self, name):
+        region = self.deployment.region_of(name)
+        if 2 * sum(node in self.deployment.processes for node in self.deployment.nodes_of(region)) < self.deployment.n_nodes:
+            self.restarted.add(region)
+        self.deployment.start(name, wait=False)
+
+    # ---- links ----
+
+    def directions(self, first, others):
+        forth = set(itertools.product(self.deployment.nodes_of(first), others))
+        back = {pair[::-1] for pair in forth}
+        return self.rng.choices((("both ways", forth | back), ("outwards", forth), ("inwards", back)), (4, 1, 1))[0]
+
+    def isolate(self, name=None):
+        members = self.deployment.members
+        name = name or self.rng.choice(members + (self.deployment.nodes_of(*members) if self.deployment.n_nodes > 1 else []))
+        nodes = set(self.deployment.nodes_of(name))
+        how, cuts = self.directions(name, set(self.deployment.nodes_of()) - nodes)
+        self.begin(Fault("isolate", f"isolate {name} {how}", nodes=nodes, cuts=cuts))
+
+    def cut(self):
+        first, second = self.rng.sample(self.deployment.members, 2)
+        how, cuts = self.directions(first, self.deployment.nodes_of(second))
+        self.begin(Fault("cut", f"cut {first} from {second} {how}", cuts=cuts))
+
+    # ---- machines ----
+
+    def kill(self, name=None):
+        if name := name or self.choose_machines():
+            self.hold("kill", name, lambda: self.start(name))
+            self.deployment.kill(name, self.rng.choice((signal.SIGKILL, signal.SIGKILL, signal.SIGTERM)))
+
+    def power_cut(self):
+        for region in self.deployment.members:
+            if self.idle_machines(region) == set(self.deployment.nodes_of(region)):
+                self.kill(region)
+
+    def pause(self):
+        if name := self.choose_machines():
+            self.hold("pause", name, lambda: self.deployment.resume(name))
+            self.deployment.pause(name)
+
+    def disk(self):
+        def set_disks(*sync_time):
+            for host in self.deployment.hosts(name):
+                simulator.set_disk(host, *sync_time)
+        if name := self.choose_machines():
+            sync_time = self.rng.choice((0.1, math.inf, math.inf))
+            self.hold("disk", name, set_disks, f": a sync takes {sync_time} s")
+            set_disks(sync_time)
+
+    def clock(self):
+        def set_clocks(offset=0):
+            for host in self.deployment.hosts(name):
+                simulator.set_clock(host, offset)
+        if name := self.choose_machines():
+            offset = self.rng.choice((-1, 1)) * self.rng.choice((2, 60, 1200))
+            self.hold("clock", name, set_clocks, f": off by {offset} s")
+            set_clocks(offset)
+
+    # ---- an administrator ----
+
+    def order(self):
+        if nodes := self.serving_nodes():
+            region = self.deployment.region_of(self.rng.choice(nodes))
+            node, other = self.rng.choice(nodes), self.rng.choice(self.deployment.regions)
+            words = self.rng.choice(ORDERS).format(group=GROUP, region=region, own=self.deployment.region_of(node), other=other)
+            self.deployment.run(node, *words.split())
+
+    # ---- lost data ----
+
+    def take_snapshot(self):
+        """No other thread runs during the copy, so it shows the disks of the region at one moment."""
+        region = self.rng.choice([region for region in self.deployment.members if region not in self.damaged])
+        folder = self.deployment.folder / f"snapshot-{len(self.snapshots)}"
+        for node in self.deployment.nodes_of(region):
+            shutil.copytree(self.deployment.node_data(node), folder / node, ignore=shutil.ignore_patterns("*.sock"))
+        self.snapshots.append((region, time.monotonic(), folder))
+        self.world.trace(f"snapshot of {region}")
+
+    def damage(self, kind, region, repair):
+        """Destroys the data of a region, unless another region is without its data. Only a minority may be in that state.
+        `repair` gives the region other data, and returns the monotonic time that those data show."""
+        def undo():
+            self.world.note_going_back(kind, repair())
+            self.start(region)
+        if region and not self.damaged and self.idle_machines(region) == set(self.deployment.nodes_of(region)):
+            self.hold(kind, region, undo if repair else None)
+            self.damaged.add(region)
+            self.deployment.kill(region)
+            for node in self.deployment.nodes_of(region):
+                shutil.rmtree(self.deployment.node_data(node) / "store")
+            return True
+        return False
+
+    def snapshot(self):
+        def repair():
+            for node in self.deployment.nodes_of(region):
+                shutil.rmtree(self.deployment.node_data(node))
+                shutil.copytree(folder / node, self.deployment.node_data(node))
+            return taken
+        region, taken, folder = self.rng.choice(self.snapshots)
+        if region not in self.deployment.members or not self.damage("snapshot", region, repair):
+            self.take_snapshot()
+
+    def restore(self):
+        def repair():
+            epoch = time.time() - time.monotonic()
+            at = datetime.datetime.fromtimestamp(epoch + moment, datetime.timezone.utc).isoformat()
+            done = self.deployment.run(region, "backup", "restore", "--at", at)
+            if done.returncode != 0:  # the backups end earlier
+                done = self.deployment.run(region, "backup", "restore")
+            return datetime.datetime.fromisoformat(re.search(r"as it was at (\S+Z)", done.stdout)[1]).timestamp() - epoch
+        region = self.choose_machines(whole_region=True)
+        moment = self.rng.choice((self.world.before_group, *(self.rng.uniform(self.world.before_group, time.monotonic()) for _ in range(3))))
+        self.damage("restore", region, repair)
+
+    def rebuild(self):
+        def repair():
+            self.deployment.node_command(region, "bootstrap")
+            return 0
+        region = self.choose_machines(whole_region=True)
+        self.damage("rebuild", region, repair)
+
+    def replace(self):
+        """Destroys a member for good. The world replaces it at its next check."""
+        if self.spare:
+            self.damage("destroy", self.choose_machines(whole_region=True), None)
+
+    def replace_destroyed_member(self):
+        (lost,), node = self.damaged, self.rng.choice(self.serving_nodes())
+        for option, region in (("--add-region", self.spare[0]), ("--remove-region", lost)):
+            if self.deployment.run(node, "failover-group", "update", GROUP, option, region).returncode != 0:
+                return False
+        self.deployment.members = [region for region in self.deployment.members if region != lost] + [self.spare.pop(0)]
+        self.active.clear()
+        self.damaged.clear()
+        self.restarted.clear()
+        self.last_change = time.monotonic()
+        return True

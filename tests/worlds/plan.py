@@ -1,0 +1,49 @@
+"""What a seed chooses before its world begins.
+
+Each world has only some of the workloads and kinds of fault. Such worlds reach deeper than worlds that have everything (Groce and others,
+"Swarm Testing", 2012), and one known fault does not hide all the others."""
+import dataclasses
+import random
+
+REGIONS = ("us-east-1", "us-west-2", "eu-west-1", "ap-south-1", "sa-east-1")
+OPTIONS = {"automatic": ("--acks", "majority", "--automatic"), "majority": ("--acks", "majority"), "acks-1": ()}
+# The share of the worlds that have each workload, and each kind of fault.
+WORKLOADS = {"values": 1, "users": 0.75, "roles": 0.3, "shared_keys": 0.35, "local_keys": 0.25, "rotation": 0.25, "pages": 0.2, "feed": 0.2,
+             "replicas": 0.25, "outside_replicas": 0.1, "adopted": 0.3}
+FAULTS = {"isolate": 0.7, "cut": 0.35, "kill": 0.5, "power_cut": 0.15, "pause": 0.25, "disk": 0.2, "clock": 0.15, "order": 0.3,
+          "snapshot": 0.25, "restore": 0.15, "rebuild": 0.2, "replace": 0.12}
+
+
+@dataclasses.dataclass
+class Plan:
+    members: list[str]
+    spare: list[str]  # regions outside the group, which can have replicas or replace a member
+    nodes: int  # in each region
+    mode: str  # a key of OPTIONS
+    prefix: str  # of the group; it is empty for the whole account
+    signing_region: str
+    balancer: str
+    delay: float  # between two regions, in seconds
+    workloads: list[str]
+    faults: list[str]
+    n_steps: int
+    has_ambushes: bool  # faults strike a region just after it has taken something over
+
+    @property
+    def has_majority_acks(self):
+        return self.mode != "acks-1"
+
+
+def choose(seed: int, rng: random.Random) -> Plan:
+    def some(shares):
+        return [name for name, share in shares.items() if rng.random() < share]
+    workloads, faults = some(WORKLOADS), some(FAULTS) or ["isolate"]
+    has_spare = "replace" in faults or "outside_replicas" in workloads
+    n_members = 3 if has_spare or rng.random() < 0.95 else rng.choice((4, 5))
+    nodes = 3 if n_members == 3 and not has_spare and not {"restore", "rebuild"} & set(faults) and rng.random() < 0.1 else 1
+    members = list(REGIONS[:n_members])
+    return Plan(members=members, spare=list(REGIONS[n_members:][:has_spare]), nodes=nodes,
+                mode=rng.choices(list(OPTIONS), (8, 1, 1))[0], prefix=rng.choice(("app/", "app/", "")),
+                signing_region=rng.choice((members[0], *members)), balancer=rng.choice(("round-robin", "round-robin", "first-ready")),
+                delay=rng.choice((0.001, 0.01, 0.04)), workloads=workloads, faults=faults, n_steps=rng.randint(6, 14),
+                has_ambushes=seed % 7 == 0)

@@ -1,0 +1,40 @@
+"""Runs the worlds that show the known faults. `tests/run all` adds fresh seeds."""
+import functools
+
+import pytest
+
+import known
+import runs
+from machine import lacks
+from seed import IS_LONG, SEED
+
+N_FRESH = 200
+
+
+@functools.cache
+def world(seed):
+    try:
+        result = runs.run_world(seed)
+    except runs.NoSimulator:
+        lacks("the right to create namespaces")
+    assert not result.failures(), f"replay with: tests/worlds/run --seed {seed} --logs"
+    return result
+
+
+@pytest.mark.parametrize("fault", known.KNOWN, ids=lambda fault: fault.name)
+def test_a_known_fault_still_appears(fault):
+    assert any(fault.name in world(seed).known_faults() for seed in fault.seeds), \
+        "If the fault is fixed, delete its row in known.py. Otherwise give the row the seeds that tests/worlds/run finds for it."
+
+
+def test_a_seed_gives_the_same_trace_twice():
+    first = world(known.KNOWN[0].seeds[0])
+    assert len(first.trace) > 50 and first.logs
+    assert runs.run_world(first.seed) == first
+
+
+def test_no_other_fault_appears():
+    seeds = range(SEED, SEED + (N_FRESH if IS_LONG else 4))
+    print(f"seeds {seeds[0]} to {seeds[-1]}")
+    world(seeds[0])
+    assert [failure for result in runs.run_worlds(seeds[1:]) for failure in result.failures()] == []

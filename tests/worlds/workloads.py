@@ -1,0 +1,238 @@
+"""What the clients of a world do. Each function tells one story, and its thread then begins the next one."""
+import itertools
+import time
+
+from cluster import ACCOUNT
+from facts import CANARY, MISSING, REFUSED, Abandoned, Access, Fact, Secret, policy, token
+
+READ = policy("Allow", "secretsmanager:GetSecretValue")
+DENY = policy("Deny", "*")
+ANYBODY = {"Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"}}  # in the account, if its own policies agree
+DESCRIBE = policy("Allow", "secretsmanager:DescribeSecret", Resource="*", **ANYBODY)
+NUMBERS = itertools.count()
+
+
+def new_name(kind):
+    return f"{kind}-{next(NUMBERS)}"
+
+
+def rest(world, seconds):
+    time.sleep(world.rng.uniform(0, 2 * seconds))
+
+
+def rewrite(world, secret, n_writes):
+    for _ in range(world.rng.randint(1, n_writes)):
+        rest(world, 1)
+        secret.put()
+
+
+def values(world, **members):
+    secret = Secret(world, new_name("app/value")).create(**members)
+    rewrite(world, secret, 12)
+    action, members = world.rng.choice((("TagResource", {"Tags": [{"Key": "team", "Value": "blue"}]}), ("UpdateSecret", {"Description": "changed"}),
+                                        ("PutResourcePolicy", {"ResourcePolicy": DESCRIBE}),
+                                        ("UpdateSecretVersionStage", {"VersionStage": "tested", "MoveToVersionId": secret.version})))
+    secret.call(action, SecretId=secret.id, **members)
+    ending = world.rng.choice(("keep", "keep", "delete", "schedule"))
+    if ending == "delete":
+        secret.change(MISSING, "DeleteSecret", done_if=["ResourceNotFoundException"], SecretId=secret.id, ForceDeleteWithoutRecovery=True)
+    elif ending == "schedule":
+        secret.change("InvalidRequestException", "DeleteSecret", done_if=["InvalidRequestException"], SecretId=secret.id)
+        if secret.n_tries == 1:  # a try without an answer may still be on its way
+            rest(world, 2)
+            secret.change(secret.states[-2], "RestoreSecret", SecretId=secret.id)
+
+
+def outside_replicas(world):
+    """Gives secrets of the group a replica in a region that is not a member."""
+    values(world, AddReplicaRegions=[{"Region": world.plan.spare[0]}])
+
+
+def adopted(world):
+    """Goes on writing the secret that is older than the group."""
+    rest(world, 5)
+    world.adopted.put()
+
+
+def replicas(world):
+    """Uses a secret outside the group. It has AWS's weaker promises, so it only adds load and crosses the group's paths."""
+    if not world.plan.prefix:
+        raise Abandoned
+    name, (primary, *others) = new_name("other/replicated"), world.rng.sample(world.plan.members, 3)
+    client = world.client.but(region=primary)
+    client.call("CreateSecret", Name=name, SecretString="first", ClientRequestToken=token(),
+                AddReplicaRegions=[{"Region": region} for region in others])
+    for _ in range(4):
+        rest(world, 2)
+        client.call("PutSecretValue", SecretId=name, SecretString=token(), ClientRequestToken=token())
+    client.but(region=others[0]).call("StopReplicationToReplica", SecretId=name)
+    rest(world, 2)
+    client.call("RemoveRegionsFromReplication", SecretId=name, RemoveReplicaRegions=others[1:])
+    client.call("DeleteSecret", SecretId=name, ForceDeleteWithoutRecovery=True)
+
+
+# ---- identities ----
+
+def create_user(world, name):
+    """Returns the access of a new user who may read all secrets, and use no KMS key."""
+    user = Access(world, name)
+    user.call("iam:CreateUser", done_if=["EntityAlreadyExists"], UserName=name)
+    user.call("iam:PutUserPolicy", UserName=name, PolicyName="read", PolicyDocument=READ)
+    user.has_stray_grant = user.n_tries > 1  # a try without an answer may still be on its way
+    user.grant("iam:CreateAccessKey", UserName=name)
+    return user
+
+
+def users(world):
+    user = create_user(world, new_name("user"))
+    name, key = user.name, user.credentials["access_key"]
+    rest(world, 3)
+    ending = world.rng.choice(("keep", "keep", "deny", "detach", "deactivate", "delete"))
+    if ending == "deny":
+        user.change(REFUSED, "iam:PutUserPolicy", UserName=name, PolicyName="deny", PolicyDocument=DENY)
+    elif ending == "detach" and not user.has_stray_grant:
+        user.change(REFUSED, "iam:DeleteUserPolicy", done_if=["NoSuchEntity"], UserName=name, PolicyName="read")
+    elif ending == "deactivate":
+        user.spreads_late = True
+        user.change(REFUSED, "iam:UpdateAccessKey", UserName=name, AccessKeyId=key, Status="Inactive")
+    elif ending == "delete":
+        user.change(REFUSED, "iam:DeleteAccessKey", done_if=["NoSuchEntity"], UserName=name, AccessKeyId=key)
+        user.call("iam:DeleteUserPolicy", done_if=["NoSuchEntity"], UserName=name, PolicyName="read")
+        user.call("iam:DeleteUser", done_if=["NoSuchEntity"], UserName=name)
+
+
+def roles(world):
+    name = new_name("role")
+    session = Access(world, name)
+    trust = policy("Allow", "sts:AssumeRole", **ANYBODY)
+    session.call("iam:CreateRole", done_if=["EntityAlreadyExists"], RoleName=name, AssumeRolePolicyDocument=trust)
+    session.call("iam:PutRolePolicy", RoleName=name, PolicyName="read", PolicyDocument=READ)
+    session.grant("sts:AssumeRole", client=world.reader, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{name}", RoleSessionName="world")
+    rest(world, 6)
+    if world.rng.random() < 0.5:
+        session.change(REFUSED, "iam:PutRolePolicy", RoleName=name, PolicyName="deny", PolicyDocument=DENY)
+
+
+# ---- KMS keys ----
+
+def use_key(world, secret, key):
+    """Writes a secret under a customer key. The reader, who has no right to any key, must never get a value."""
+    secret.is_keyed = True
+    secret.create(KmsKeyId=key)
+    for _ in range(4):
+        rewrite(world, secret, 3)
+        answer = world.reader.call("GetSecretValue", SecretId=secret.id)
+        if answer.is_ok:
+            world.report("refused-caller", f"a user without kms:Decrypt has read {secret.name} at {answer}")
+
+
+def create_key(world, secret, region, **members):
+    key = secret.call("kms:CreateKey", client=world.client.but(region=region), **members)["KeyMetadata"]["Arn"]
+    world.last_key_time = time.monotonic()
+    if world.rng.random() < 0.3:
+        client = world.client.but(region=region)
+        grant = secret.call("kms:CreateGrant", client=client, KeyId=key, GranteePrincipal=f"arn:aws:iam::{ACCOUNT}:user/reader",
+                            Operations=["DescribeKey"])
+        secret.call("kms:RevokeGrant", done_if=["NotFoundException"], client=client, KeyId=key, GrantId=grant["GrantId"])
+    return key
+
+
+def shared_keys(world):
+    """Gives every region a key for a secret, as the manual asks. The keys have one alias, or are replicas of a multi-Region key."""
+    secret, home = Secret(world, new_name("app/keyed")), world.plan.signing_region
+    if world.rng.random() < 0.5:
+        key = "alias/" + secret.name
+        for region in world.deployment.regions:
+            secret.call("kms:CreateAlias", done_if=["AlreadyExistsException"], client=world.client.but(region=region), AliasName=key,
+                        TargetKeyId=create_key(world, secret, region))
+    else:
+        key = create_key(world, secret, home, MultiRegion=True)
+        for region in [region for region in world.deployment.regions if region != home]:
+            secret.call("kms:ReplicateKey", done_if=["AlreadyExistsException"], KeyId=key, ReplicaRegion=region)
+            secret.call("kms:Encrypt", client=world.client.but(region=region), KeyId=key.replace(home, region), Plaintext="AA==")
+            world.last_key_time = time.monotonic()
+    use_key(world, secret, key)
+
+
+def local_keys(world):
+    """Does what every example for Terraform does: it creates one key, and names it in CreateSecret."""
+    secret = Secret(world, new_name("app/keyed"))
+    key = create_key(world, secret, world.plan.signing_region)
+    world.circumstances.add("local-key")
+    use_key(world, secret, key)
+
+
+# ---- rotation ----
+
+class Password(Fact):
+    """Whether the secret has the password that a database accepts. The object is also the rotation function."""
+
+    subject, is_read_at_once = "secret", False
+
+    def __init__(self, world, name):
+        super().__init__(world, name, MISSING)
+        self.password = token()
+        self.current = world.client.but(is_linearizable=True)
+
+    def __call__(self, event, context):
+        def call(action, **members):
+            answer = self.current.call(action, SecretId=self.name, **members)
+            assert answer.is_ok, answer
+            return answer
+        step, version = event["Step"], event["ClientRequestToken"]
+        stages = call("DescribeSecret")["VersionIdsToStages"]
+        assert "AWSPENDING" in stages.get(version, ()), "the version is not pending"
+        if step == "createSecret" and not self.current.call("GetSecretValue", SecretId=self.name, VersionId=version).is_ok:
+            call("PutSecretValue", ClientRequestToken=version, SecretString=version, VersionStages=["AWSPENDING"])
+        elif step == "setSecret":
+            self.password = call("GetSecretValue", VersionId=version, VersionStage="AWSPENDING")["SecretString"]
+        elif step == "finishSecret" and "AWSCURRENT" not in stages[version]:
+            former = next(other for other, labels in stages.items() if "AWSCURRENT" in labels)
+            call("UpdateSecretVersionStage", VersionStage="AWSCURRENT", MoveToVersionId=version, RemoveFromVersionId=former)
+
+    def observe(self, client):
+        answers = [client.call("GetSecretValue", SecretId=self.name, VersionStage=stage) for stage in ("AWSPENDING", "AWSCURRENT")]
+        if any(answer.members.get("SecretString") == self.password for answer in answers):
+            return "works", answers[-1].region
+        return None if any(answer.is_unavailable for answer in answers) else MISSING, answers[-1].region
+
+
+def rotation(world):
+    if not world.plan.has_majority_acks:
+        raise Abandoned
+    function = new_name("rotate")
+    secret = world.functions[function] = Password(world, "app/" + function)
+    secret.change("works", "CreateSecret", Name=secret.name, SecretString=secret.password, ClientRequestToken=token())
+    while not secret.is_retired:
+        world.client.call("RotateSecret", SecretId=secret.name, ClientRequestToken=token(),
+                          RotationLambdaARN=world.functions.arn(function, world.plan.signing_region))
+        rest(world, 5)
+
+
+# ---- tokens and cursors ----
+
+def compare_members(first, second):
+    return ["other-member"] * (first.region != second.region)
+
+
+def pages(world):
+    rest(world, 3)
+    action, members = world.rng.choice((("ListSecrets", {"Filters": [{"Key": "name", "Values": ["app/"]}]}),
+                                        ("ListSecretVersionIds", {"SecretId": CANARY, "IncludeDeprecated": True})))
+    page = world.client.call(action, MaxResults=2, **members)
+    while page.is_ok and "NextToken" in page.members:
+        former, page = page, world.client.call(action, MaxResults=2, NextToken=page["NextToken"], **members)
+        if page.code == "InvalidNextTokenException":
+            world.report("token", f"{action} got a token from {former.node}, and then {page}", compare_members(former, page))
+
+
+def feed(world):
+    """Follows the change feed. A cursor may be reset only if a fault has occurred since the cursor was issued."""
+    former, issued = world.client.call("WatchSecrets", Prefix="app/"), time.monotonic()
+    while former.is_ok:
+        rest(world, 0.5)
+        began, answer = time.monotonic(), world.client.call("WatchSecrets", Prefix="app/", Cursor=former["Cursor"], WaitSeconds=5)
+        if answer.is_ok and answer["Reset"] and world.is_calm_since(issued) and "local-key" not in world.circumstances:
+            world.report("token", f"a cursor of {former.node} was reset by {answer.node}", compare_members(former, answer))
+        former, issued = answer, began
+    rest(world, 1)
