@@ -33,7 +33,7 @@ def set_disk(host, sync_time=0.0005):
 
 
 def fingerprint():
-    """Returns a hash of which thread has run at which time, since the start of the simulation."""
+    """Returns a hash of which thread has run at which time, since the previous call."""
     PROGRAM.simulator_fingerprint.restype = ctypes.c_uint64
     return f"{PROGRAM.simulator_fingerprint():016x}"
 

@@ -30,6 +30,7 @@ def test_a_known_fault_still_appears(fault):
 def test_a_seed_gives_the_same_trace_twice():
     first = world(known.KNOWN[0].seeds[0])
     assert len(first.trace) > 50 and first.logs
+    (runs.HERE / "checks.py").touch()  # the second run must compile this module again
     assert runs.run_world(first.seed) == first
 
 

@@ -23,6 +23,9 @@ from facts import CANARY, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
 from functions import Functions  # noqa: E402
 from nemesis import RECOVERY_SECONDS, Nemesis  # noqa: E402
 
+# Python reads the clock while it loads modules, and more often if their cached code is stale. Every world therefore begins at this monotonic time.
+START = 1001
+
 
 @dataclasses.dataclass
 class Violation:
@@ -179,6 +182,8 @@ class World:
 
 
 def main():
+    time.sleep(START - time.monotonic())
+    simulator.fingerprint()  # the result covers only what follows
     tempfile.tempdir = "/dev/shm"  # the simulator mounts an empty file system there
     began, world = time.monotonic(), World(int(sys.argv[1]))
     try:

@@ -22,5 +22,8 @@ EXPORT void simulator_set_disk(unsigned host, uint64_t sync_time) {
 }
 
 EXPORT uint64_t simulator_fingerprint(void) {
-    return sim->fingerprint;
+    const uint64_t fingerprint = sim->fingerprint;
+
+    sim->fingerprint = 0;
+    return fingerprint;
 }
