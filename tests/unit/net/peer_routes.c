@@ -190,7 +190,8 @@ static void test_sent_is_sent(void **state) {
     outcome = call_once(client, "/drop", 0, 0);
     assert_int_equal(outcome.code, ERR_REGION_UNREACHABLE);
     assert_false(outcome.is_unsent);
-    outcome = call_once(client, "/slow", 0, 200);
+    /* The timeout must leave time for a TLS handshake on a busy machine. */
+    outcome = call_once(client, "/slow", 0, 3000);
     assert_int_equal(outcome.code, ERR_REGION_UNREACHABLE);
     assert_false(outcome.is_unsent);
     assert_int_equal(atomic_load(&one->n_requests), 2);
