@@ -76,7 +76,7 @@ struct simulation {
     uint64_t now; /* the monotonic clock; all times are in nanoseconds */
     uint64_t random;
     _Atomic uint64_t turns;
-    uint64_t fingerprint; /* a hash of which thread had each turn, and when */
+    uint64_t fingerprint; /* a hash of which thread had each turn, and at which time */
     _Atomic unsigned running;
     unsigned n_threads; /* all later entries are free */
     uint16_t ephemeral_port;

@@ -15,9 +15,9 @@ QUERY_VERSIONS = {"iam": "2010-05-08", "sts": "2011-06-15"}
 class Answer:
     node: str | None
     status: int = 0  # 0 if no answer came
-    code: str = ""  # of an error
+    code: str = ""  # the code of an error
     members: dict = dataclasses.field(default_factory=dict)  # for the Query protocol, the leaves of the XML
-    region: str | None = None  # that has answered; the node may have forwarded the request
+    region: str | None = None  # the region that has answered, to which the node may have forwarded the request
 
     @property
     def is_ok(self):

@@ -13,7 +13,7 @@ ALLOWED, REFUSED, MISSING = "allowed", "refused", "missing"
 
 
 class Abandoned(Exception):
-    """The story of a fact cannot go on."""
+    """A workload cannot go on with its present fact."""
 
 
 def token():
@@ -36,7 +36,7 @@ class Fact:
         self.acknowledged = 0  # an index of `states`
         self.verified = 0  # the last state that all members have shown
         self.witnesses = {}  # each region, and the latest state that it has shown
-        self.n_tries = 0  # of the last call
+        self.n_tries = 0  # the tries that the last call took
         self.is_retired = False  # a fact that has been violated is not checked again
         world.facts.append(self)
 

@@ -9,7 +9,7 @@ class Known:
     name: str
     description: str
     checks: str  # the row explains a violation of one of these checks
-    circumstances: str  # that has all these words; "one|other" needs either word, and "!word" forbids it
+    circumstances: str  # the violation must have all these words; "one|other" needs either word, and "!word" forbids it
     seeds: tuple[int, ...]  # at least one of these worlds shows the fault
 
     def explains(self, violation):

@@ -42,7 +42,7 @@ class Nemesis:
         self.last_change = time.monotonic()
         self.last_cure = -math.inf
 
-    # ---- what the faults leave ----
+    # ---- the health of the regions ----
 
     def impaired_nodes(self):
         return {node for fault in self.active for node in fault.nodes}

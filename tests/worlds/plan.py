@@ -1,4 +1,4 @@
-"""What a seed chooses before its world begins.
+"""The choices that a seed makes before its world begins.
 
 Each world has only some of the workloads and kinds of fault. Such worlds reach deeper than worlds that have everything (Groce and others,
 "Swarm Testing", 2012), and one known fault does not hide all the others."""
@@ -20,7 +20,7 @@ class Plan:
     spare: list[str]  # regions outside the group, which can have replicas or replace a member
     nodes: int  # in each region
     mode: str  # a key of OPTIONS
-    prefix: str  # of the group; it is empty for the whole account
+    prefix: str  # the group's prefix, which is empty for the whole account
     signing_region: str
     balancer: str
     delay: float  # between two regions, in seconds

@@ -23,7 +23,7 @@ class NoSimulator(Exception):
 @dataclasses.dataclass
 class Result:
     seed: int
-    seconds: float  # of simulated time
+    seconds: float  # the simulated time
     fingerprint: str
     trace: list[str]
     logs: list[str]

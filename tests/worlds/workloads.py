@@ -1,4 +1,4 @@
-"""What the clients of a world do. Each function tells one story, and its thread then begins the next one."""
+"""The work of a world's clients. Each workload is a function that a thread of its own calls again and again."""
 import itertools
 import time
 

@@ -93,11 +93,11 @@ class World:
 
     # ---- the course of a world ----
 
-    def spawn(self, story, *arguments):
+    def spawn(self, work, *arguments):
         def repeat():
             while True:
                 try:
-                    story(*arguments)
+                    work(*arguments)
                 except Abandoned:
                     time.sleep(5)
                 except Exception:
