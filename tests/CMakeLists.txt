@@ -19,7 +19,7 @@ set(WITH_THREADS api/http/http_admission api/http/http_aside api/http/http_limit
     server/jobs storage/engine/hot_records transfer/vault/vault_source)
 # These unit tests compute for long. Their second run, under AddressSanitizer, is in the tier all.
 set(SANITIZED_LATE api/access/permissions api/admin/events_pages api/secretsmanager/list_random backup/manager/holes crypto/root_key/root_source
-    model/policy_reach model/schedule_random replication/directory_histories replication/exchange replication/lives_random storage/index
+    model/policy_reach model/schedule_random replication/identities/directory_histories replication/exchange replication/lives_random storage/index
     storage/index_build storage/view_list transfer/files/sealed_file transfer/files/secret_file rotation/runner replication/shipper_pace
     replication/shipper_turns api/admin/identity backup/damage backup/moments cluster/raft/group cluster/raft/standing
     cluster/raft/transport/transport_refusals crypto/tls/tls_node server/dev/test/seed_plan state/commands/grants

@@ -53,7 +53,7 @@ def socket_rows():
 
     The event is empty for a read, and the operation is empty if it cannot be signed.
     """
-    sources = "".join(source.read_text() for source in sorted((API / "admin").glob("*.c")))
+    sources = "".join(source.read_text() for source in sorted((API / "admin").rglob("*.c")))
     rows = re.findall(r'(ADMIN|FAILOVER)_OP\((READ|WRITE),\s+"(\w+)",\s+"(GET|POST) ([^,]*),([^)]+)\)', sources)
     assert len(rows) == len(re.findall(r"\bX\((?!name)", (API / "admin" / "admin_ops.def").read_text())), "the pattern misses an operation"
     found = []
