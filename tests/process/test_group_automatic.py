@@ -276,8 +276,6 @@ def test_elections_and_a_rolling_restart_cause_no_failover():
         expect_unmoved(cluster)
 
 
-@pytest.mark.also_real
-@pytest.mark.slow
 def test_clock_jumps_neither_cause_nor_delay_a_failover():
     clocks = {}
 

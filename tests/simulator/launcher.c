@@ -83,6 +83,10 @@ static void prepare_machine(void) {
     (void)sched_setaffinity(0, sizeof(one), &one);
     (void)sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){.sched_priority = 0});
     (void)setsid();
+
+    /* A simulation never waits. With a session's full weight it would starve the tests that run on
+     * real time beside it, because those share one session. */
+    (void)write_file("/proc/self/autogroup", "8");
 }
 
 static void create_simulation(uint64_t seed) {
