@@ -10,7 +10,7 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SHARED = ("run", "suite.cmake", "conftest.py", "pytest.ini", "runner/main.py", "runner/build.py", "runner/summary.py", "process/timing.py",
-          "process/seed.py", "process/evidence.py", "process/repeats.py", "unit/support/skip.h", "unit/support/timing.h")
+          "process/seed.py", "process/evidence.py", "process/repeats.py", "process/simulator.py", "unit/support/skip.h", "unit/support/timing.h")
 PRESETS = {"version": 6, "configurePresets": [
     {"name": name, "generator": "Ninja", "binaryDir": f"${{sourceDir}}/{folder}", "cacheVariables": variables}
     for name, folder, variables in (("release", "build", {}), ("dev", "build-dev", {"REDOUBT_SANITIZE": "address"}),
