@@ -3,10 +3,12 @@
 A host is a simulated machine, and has a number. Host 0 runs this program. Times are in seconds."""
 import ctypes
 import math
+import time
 
 PROGRAM = ctypes.CDLL(None)
 IS_SIMULATED = hasattr(PROGRAM, "simulator_fingerprint")
 NEVER = 2**64 - 1
+TIMER_ABSTIME = 1
 
 
 def nanoseconds(seconds):
@@ -16,6 +18,12 @@ def nanoseconds(seconds):
 def environment(host):
     """Returns the variable that puts a new process on a host."""
     return {"REDOUBT_SIMULATED_HOST": str(host)}
+
+
+def sleep_until(moment):
+    """Wakes exactly at a monotonic time. time.sleep() would round the duration."""
+    timespec = (ctypes.c_long * 2)(*divmod(nanoseconds(moment).value, 10**9))
+    PROGRAM.clock_nanosleep(time.CLOCK_MONOTONIC, TIMER_ABSTIME, timespec, None)
 
 
 def set_link(source, target, delay=0.0, is_cut=False):

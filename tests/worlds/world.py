@@ -24,7 +24,8 @@ from functions import Functions  # noqa: E402
 from nemesis import RECOVERY_SECONDS, Nemesis  # noqa: E402
 
 # Python reads the clock while it loads modules, and more often if their cached code is stale. Every world therefore begins at this monotonic time.
-START = 1001
+# Any time would do, but another one changes the trace of every seed.
+START = 1001.000001
 
 
 @dataclasses.dataclass
@@ -182,7 +183,7 @@ class World:
 
 
 def main():
-    time.sleep(START - time.monotonic())
+    simulator.sleep_until(START)
     simulator.fingerprint()  # the result covers only what follows
     tempfile.tempdir = "/dev/shm"  # the simulator mounts an empty file system there
     began, world = time.monotonic(), World(int(sys.argv[1]))
