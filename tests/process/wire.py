@@ -16,14 +16,13 @@ NO_FORM = {"Output": UNKNOWN, "Version": "1.0"}
 
 
 class Answer:
-    def __init__(self, data):
+    def __init__(self, data, is_json=True):
         head, self.body = data.split(b"\r\n\r\n", 1)
         lines = head.decode("latin-1").split("\r\n")
         self.status = int(lines[0].split(" ")[1])
         self.lines = lines[1:]
         self.headers = {line.split(":", 1)[0].lower(): line.split(":", 1)[1].strip() for line in self.lines}
-        self.is_xml = self.body.startswith(b"<")
-        self.json = json.loads(self.body) if self.body.startswith((b"{", b"[")) else {}
+        self.json = json.loads(self.body) if self.body and is_json else {}
 
     @property
     def code(self):
@@ -44,7 +43,7 @@ def address(cluster, region=None):
     return host, int(port)
 
 
-def send(cluster, method="POST", target="/", headers=None, body=b"", region=None, timeout=30):
+def send(cluster, method="POST", target="/", headers=None, body=b"", region=None, timeout=30, is_json=True):
     """Sends exactly these headers, with Host, Connection and Content-Length added where they are missing."""
     host, port = address(cluster, region)
     headers = dict(headers or {})
@@ -58,7 +57,7 @@ def send(cluster, method="POST", target="/", headers=None, body=b"", region=None
         data = b""
         while piece := s.recv(65536):
             data += piece
-    return Answer(data)
+    return Answer(data, is_json)
 
 
 def quote(text):

@@ -41,10 +41,11 @@ class Answer:
 
 def exchange(deployment, node, timeout, **request):
     try:
-        answer = wire.send(deployment, region=node, timeout=timeout, **request)
+        answer = wire.send(deployment, region=node, timeout=timeout, is_json=False, **request)
+        answer.json = json.loads(answer.body) if answer.body.startswith(b"{") else {}
     except (OSError, ValueError):  # the second is for a connection that ends without a whole answer
         return Answer(node)
-    members = dict(re.findall(r"<(\w+)>([^<]*)</\1>", answer.body.decode())) if answer.is_xml else answer.json
+    members = dict(re.findall(r"<(\w+)>([^<]*)</\1>", answer.body.decode())) if answer.body.startswith(b"<") else answer.json
     return Answer(node, answer.status, "" if answer.status == 200 else members.get("Code") or answer.code, members,
                   answer.headers.get("x-redoubt-region", deployment.region_of(node)))
 

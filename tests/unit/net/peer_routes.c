@@ -15,10 +15,14 @@
 
 /* ---- Servers: the path says what to do ---- */
 
-static atomic_uint n_unanswered; /* the requests for /drop and /slow, at all servers */
+/* These count the requests for /drop and /slow: at `expected_server`, and at any other server. */
+static atomic_uint n_expected, n_misdirected;
+static struct server *_Atomic expected_server;
 
 static bool answer(struct server *server, SSL *ssl, const struct request *request) {
-    n_unanswered += strcmp(request->path, "/drop") == 0 || strcmp(request->path, "/slow") == 0;
+    if (strcmp(request->path, "/drop") == 0 || strcmp(request->path, "/slow") == 0) {
+        atomic_fetch_add(server == expected_server ? &n_expected : &n_misdirected, 1);
+    }
     if (strcmp(request->path, "/slow") == 0) {
         while (!atomic_load(&server->stopping)) {
             (void)usleep(5000);
@@ -190,16 +194,19 @@ static void test_sent_is_sent(void **state) {
     (void)snprintf(addresses, sizeof(addresses), "127.0.0.1:%u,127.0.0.1:%u", one->port,
                    other->port);
     client = client_start(addresses);
-    n_unanswered = 0;
+    expected_server = one;
+    n_expected = n_misdirected = 0;
     outcome = call_once(client, "/drop", 0, 0);
     assert_int_equal(outcome.code, ERR_REGION_UNREACHABLE);
     assert_false(outcome.is_unsent);
+    assert_int_equal(atomic_load(&other->n_connections), 0);
     /* The timeout must leave time for a TLS handshake on a busy machine. */
     outcome = call_once(client, "/slow", 0, 3000);
     assert_int_equal(outcome.code, ERR_REGION_UNREACHABLE);
     assert_false(outcome.is_unsent);
     /* The client also pings the nodes while a call is slow, so the servers get other requests. */
-    assert_int_equal(n_unanswered, 2);
+    assert_int_equal(n_expected, 2);
+    assert_int_equal(n_misdirected, 0);
     peer_client_stop(client);
     server_stop(one);
     server_stop(other);
