@@ -12,9 +12,9 @@ enum {
     LEVEL_OF_GIFTS = 7,
     /* The region records its incarnations. */
     LEVEL_OF_LIVES = 7,
-    /* A secret can be split across batches. */
+    /* Replication can send a large secret in several batches. */
     LEVEL_OF_PARTS = 7,
-    /* A secret that comes back keeps its date of creation. */
+    /* A secret that is brought back keeps its original creation date. */
     LEVEL_OF_RETURNS = 7,
     /* A rotation succeeds only when all its steps are done, even if its version is current. */
     LEVEL_OF_STEPS = 7,
@@ -22,19 +22,19 @@ enum {
 
 /* Release 0.3.0 */
 enum {
-    /* TOO_MANY_TAGS and QUOTA_THERE are recorded as such, instead of as DENIED_THERE. */
+    /* A replica's status says whether AWS refused it for its tags or for a quota. */
     LEVEL_OF_CLOUD_REFUSALS = 8,
-    /* Every node sends a proof with its calls. Nodes of former releases send none. */
+    /* A node that forwards data to another must prove that it has the root key. */
     LEVEL_OF_NODE_PROOFS = 8,
     /* The region keeps overwritten secrets. */
     LEVEL_OF_OVERWRITTEN = 8,
     /* The managed policies whose names begin with "Redoubt" exist. */
     LEVEL_OF_OWN_POLICIES = 8,
-    /* The encryption of an access key's secret covers its account and user. */
+    /* A stored access key no longer decrypts if somebody changes its account or user. */
     LEVEL_OF_OWNED_KEYS = 8,
     /* A Peer record stores the fields `isolated`, `removals` and `was_cloud`. */
     LEVEL_OF_PEER_MARKS = 8,
-    /* The address of a region that is AWS can have the parameter `policies`. */
+    /* The address of an AWS peer can say `policies=no`, to import no resource policies. */
     LEVEL_OF_POLICY_CHOICE = 8,
     /* A replica's region reports the KMS key that it uses. */
     LEVEL_OF_REPLICA_KEYS = 8,
@@ -42,7 +42,8 @@ enum {
     LEVEL_OF_SUCCESSORS = 8,
 
     LEVEL_OF_GROUPS = 9,
-    /* The home of the identities moves by command, and deactivations have records. */
+    /* A command can move the home of the identities. The region records each deactivation of an
+       access key. */
     LEVEL_OF_HOME_MOVES = 9,
 
     /* A failover group can acknowledge writes by a majority. */

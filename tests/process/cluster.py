@@ -110,7 +110,7 @@ def wait_idle(sockets, seconds=WAIT_SECONDS):
 def create_client(service, **options):
     """All clients share boto3's default session, because a new session reads the services' models again. Threads may share a client, but they
     must not create clients at the same time."""
-    import boto3  # the simulated worlds do not use it, and loading it would take longer than many of them run
+    import boto3  # the simulated worlds do not use it, and loading it takes about a second
     with MAKING_CLIENTS:
         return boto3.client(service, **options)
 

@@ -5,7 +5,7 @@ from client import passes
 from facts import CANARY, VALUE_MARK, token
 from groups import GROUP
 
-# These limits of the manual count from the last change of the faults.
+# The first two limits are from the manual, and the others are our own choice.
 WRITES_SECONDS = 10
 IDENTITIES_SECONDS = 40  # the home moves after 30 seconds, and noticing its loss takes some more
 CURRENT_SECONDS = 10

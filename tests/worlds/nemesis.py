@@ -70,12 +70,16 @@ class Nemesis:
 
     def isolated_nodes(self):
         """Returns the running nodes that have heard nothing from any other member."""
-        deployment, cuts = self.deployment, {cut for fault in self.active for cut in fault.cuts}
-        return [node for node in deployment.nodes_of(*deployment.members) if node in self.idle_machines(node)
+        deployment, cuts = self.deployment, self.cuts()
+        return [node for node in deployment.nodes_of(*deployment.members) if self.is_free(node)
                 and all((other, node) in cuts for other in deployment.nodes_of() if deployment.region_of(other) != deployment.region_of(node))]
 
-    def idle_machines(self, name):
-        return set(self.deployment.nodes_of(name)) - {node for fault in self.active if fault.holds_machine for node in fault.nodes}
+    def cuts(self):
+        return {cut for fault in self.active for cut in fault.cuts}
+
+    def is_free(self, name):
+        """Returns true if no active fault holds a machine of this node or region."""
+        return not any(fault.holds_machine and fault.nodes.intersection(self.deployment.nodes_of(name)) for fault in self.active)
 
     # ---- steps ----
 
@@ -98,7 +102,7 @@ class Nemesis:
             time.sleep(0.01)
             for node in [node for node in sizes if size(node) > sizes[node]]:
                 text, sizes[node] = self.deployment.log_path(node).read_bytes()[sizes[node]:].decode(), size(node)
-                if TRANSITION.search(text) and self.idle_machines(node) and self.rng.random() < 0.5:
+                if TRANSITION.search(text) and self.is_free(node) and self.rng.random() < 0.5:
                     self.rng.choice((self.isolate, self.kill))(node)
                     self.last_change = time.monotonic()
                     return
@@ -111,14 +115,14 @@ class Nemesis:
     def begin(self, fault):
         self.world.trace(f"FAULT {fault.text}")
         self.active.append(fault)
-        self.deployment.set_cuts({cut for fault in self.active for cut in fault.cuts})
+        self.deployment.set_cuts(self.cuts())
 
     def end(self, fault):
         self.world.trace(f"FAULT ENDS: {fault.text}")
         fault.undo()
         self.active.remove(fault)
         self.last_cure = time.monotonic()
-        self.deployment.set_cuts({cut for fault in self.active for cut in fault.cuts})
+        self.deployment.set_cuts(self.cuts())
 
     def forget_recovered_restarts(self):
         is_whole = len(self.working_regions()) == len(self.serving_nodes()) == len(self.deployment.members)
@@ -128,7 +132,7 @@ class Nemesis:
     def choose_machines(self, whole_region=False):
         """Returns a member or one of its nodes that no fault has stopped, or None."""
         names = self.deployment.members + ([] if whole_region or self.deployment.n_nodes == 1 else self.deployment.nodes_of(*self.deployment.members))
-        names = [name for name in names if self.idle_machines(name) == set(self.deployment.nodes_of(name))]
+        names = [name for name in names if self.is_free(name)]
         return self.rng.choice(names) if names else None
 
     def hold(self, kind, name, undo, detail=""):
@@ -168,7 +172,7 @@ class Nemesis:
 
     def power_cut(self):
         for region in self.deployment.members:
-            if self.idle_machines(region) == set(self.deployment.nodes_of(region)):
+            if self.is_free(region):
                 self.kill(region)
 
     def pause(self):
@@ -220,7 +224,7 @@ class Nemesis:
         def undo():
             self.world.note_going_back(kind, repair())
             self.start(region)
-        if region and not self.damaged and self.idle_machines(region) == set(self.deployment.nodes_of(region)):
+        if region and not self.damaged and self.is_free(region):
             self.hold(kind, region, undo if repair else None)
             self.damaged.add(region)
             self.deployment.kill(region)
