@@ -95,9 +95,10 @@ add_custom_command(OUTPUT ${CONSOLE_FILES} COMMAND ${CMAKE_SOURCE_DIR}/scripts/c
 list(APPEND HOUSE_GENERATED_api ${CONSOLE_FILES})
 house_folder(api audit backup replication rotation PkgConfig::EVENT PkgConfig::JANSSON)
 
+house_folder(jobs api)
 house_folder(transfer api PkgConfig::JANSSON PkgConfig::YAML)
 
-house_folder(server transfer)
+house_folder(server jobs transfer)
 include(cmake/Version.cmake)
 if(EXISTS ${CMAKE_SOURCE_DIR}/server/main.c)
   add_executable(redoubt server/main.c)

@@ -49,6 +49,7 @@
 #include "audit/trail.h"
 #include "cluster/raft/node.h"
 #include "cluster/raft/region_clock.h"
+#include "cluster/scheduler/scheduler.h"
 #include "crypto/sigv4/signing_cache.h"
 #include "net/link_faults.h"
 #include "net/peer_client.h"
@@ -61,8 +62,6 @@ struct due_board;
 struct event_hook;
 struct first_reads;
 struct functions;
-struct key_syncer;
-struct ticker;
 struct group_monitor;
 struct backup_manager;
 struct console_links;
@@ -100,35 +99,33 @@ struct service {
     struct sign_in_calls *sign_ins;      /* NULL: no provider has the code flow */
     struct vitals vitals;
     struct peer_client *peers;
-    struct shipper *shipper;               /* answers the probes of failover groups */
-    struct key_syncer *_Atomic key_syncer; /* NULL until the node serves */
-    struct ticker *_Atomic key_copies;     /* the sender to wake after a change of a key, or NULL */
-    _Atomic uint64_t *calls;               /* counts requests for the shipper; may be NULL */
-    struct ship_board *board;              /* the replication status of each peer region */
-    struct link_faults *faults;            /* NULL: fault injection is off */
-    struct test_controls *test;            /* NULL except in a node of `redoubt dev --test` */
-    struct due_board *due_board;       /* see api/admin/due_board.h; NULL unless `test` is set */
-    const char *dev_socket;            /* the socket of the parent `redoubt dev`, or NULL */
-    struct peer_regions *regions;      /* NULL: the region has no peers */
-    struct confirmation *confirmation; /* see request_regions.h; NULL: reads do not wait */
-    atomic_bool awaits_identities;     /* the node is not ready; see server/readiness.h */
-    atomic_bool forward;               /* forward requests that are signed for other regions */
-    atomic_bool keeps_names;           /* an incoming replica may not overwrite a local secret */
-    bool joins_by_certificate;         /* a node of this region needs no token to join */
-    atomic_bool stale_reads;           /* the default if a request has no consistency header */
-    struct trail *trail;               /* the audit trail, or NULL */
-    const char *audit_file;            /* the path of the audit file, or NULL */
-    unsigned audit_files;              /* the maximum number of audit files */
-    const struct quotas *quotas;       /* NULL: quotas_default */
-    struct throttle *_Atomic throttle; /* NULL: no rate limits */
-    struct policy_cache *policies;     /* caches compiled policies; may be NULL */
-    struct first_reads *first_reads;   /* deduplicates LastAccessedDate writes; may be NULL */
-    struct used_keys *used_keys;       /* collects the uses of access keys; may be NULL */
-    struct functions *functions;       /* the rotation functions; NULL: none can be called */
-    struct mailbox *rotations; /* wakes the rotation runner (rotation/runner.h); may be NULL */
-    struct event_hook *rotation_events;        /* receives rotation events; may be NULL */
-    struct backup_manager *backups;            /* may be NULL */
-    const struct telemetry *telemetry;         /* may be NULL */
+    struct shipper *shipper;            /* answers the probes of failover groups */
+    struct scheduler *scheduler;        /* runs the background jobs; may be NULL */
+    _Atomic uint64_t *calls;            /* counts requests for the shipper; may be NULL */
+    struct ship_board *board;           /* the replication status of each peer region */
+    struct link_faults *faults;         /* NULL: fault injection is off */
+    struct test_controls *test;         /* NULL except in a node of `redoubt dev --test` */
+    struct due_board *due_board;        /* see api/admin/due_board.h; NULL unless `test` is set */
+    const char *dev_socket;             /* the socket of the parent `redoubt dev`, or NULL */
+    struct peer_regions *regions;       /* NULL: the region has no peers */
+    struct confirmation *confirmation;  /* see request_regions.h; NULL: reads do not wait */
+    atomic_bool awaits_identities;      /* the node is not ready; see server/readiness.h */
+    atomic_bool forward;                /* forward requests that are signed for other regions */
+    atomic_bool keeps_names;            /* an incoming replica may not overwrite a local secret */
+    bool joins_by_certificate;          /* a node of this region needs no token to join */
+    atomic_bool stale_reads;            /* the default if a request has no consistency header */
+    struct trail *trail;                /* the audit trail, or NULL */
+    const char *audit_file;             /* the path of the audit file, or NULL */
+    unsigned audit_files;               /* the maximum number of audit files */
+    const struct quotas *quotas;        /* NULL: quotas_default */
+    struct throttle *_Atomic throttle;  /* NULL: no rate limits */
+    struct policy_cache *policies;      /* caches compiled policies; may be NULL */
+    struct first_reads *first_reads;    /* deduplicates LastAccessedDate writes; may be NULL */
+    struct used_keys *used_keys;        /* collects the uses of access keys; may be NULL */
+    struct functions *functions;        /* the rotation functions; NULL: none can be called */
+    struct event_hook *rotation_events; /* receives rotation events; may be NULL */
+    struct backup_manager *backups;     /* may be NULL */
+    const struct telemetry *telemetry;  /* may be NULL */
     const struct op *const *_Atomic admin_ops; /* NULL while signed administration is off */
     struct watched_reads *watched_reads;       /* NULL: every signed read is audited */
     struct console_links *console_links;       /* NULL: the node issues no console links */

@@ -7,7 +7,6 @@
 #include "api/routing/request_groups.h"
 #include "api/routing/request_majority.h"
 #include "base/log.h"
-#include "base/ticker.h"
 
 /* A second probe means that the rotation function has changed. LIMIT_OUTDATED bounds the probes. */
 static enum errc name_probe(struct request *request, const char *function) {
@@ -263,10 +262,8 @@ enum step_result step_await_commit(struct request *request) {
     if (proposal->result->code != OK) {
         return refuse(request, request_refusal(request, proposal->result));
     }
-    struct ticker *key_copies = request->service->key_copies;
-
-    if (request->op->service == AWS_KMS && key_copies != NULL) {
-        ticker_wake(key_copies);
+    if (request->op->service == AWS_KMS) {
+        scheduler_wake(request->service->scheduler, JOB_KEY_COPIES, NULL);
     }
     if (proposal->result->group_ticket == NULL) {
         request->dependencies = NULL;
@@ -295,8 +292,8 @@ static enum errc word_reply(struct request *request) {
 enum step_result step_word(struct request *request) {
     enum errc code = word_reply(request);
 
-    if (request->begins != NULL && request->service->rotations != NULL) {
-        mailbox_wake(request->service->rotations);
+    if (request->begins != NULL) {
+        scheduler_wake(request->service->scheduler, JOB_ROTATIONS, NULL);
     }
     if (code != OK) {
         LOG_WARN("request.unworded", F_STR("request", request->id),

@@ -1,9 +1,12 @@
 /* A thread that calls a function repeatedly and sleeps in between. Any thread may wake, stop or
- * join a ticker, including a zeroed ticker that was never started. */
+ * join a ticker, including a zeroed ticker that was never started.
+ *
+ * Work that depends on the node's role or on its peers is a job instead (cluster/scheduler/). */
 #ifndef BASE_TICKER_H
 #define BASE_TICKER_H
 
-#include <pthread.h>
+#include "base/thread.h"
+
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,13 +18,12 @@ typedef uint64_t ticker_fn(void *arg);
 struct ticker {
     atomic_bool is_stopping; /* a long-running callback should poll this flag */
     bool is_there;
-    bool is_woken; /* guarded by `lock` */
+    atomic_bool is_woken;
     ticker_fn *turn;
     void *arg;
     uint64_t rest_ms;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t changed;
+    struct thread thread;
+    struct bell bell;
 };
 
 /* `ticker` must be zeroed and must not move. The first turn runs after `rest_ms`. */

@@ -1,37 +1,53 @@
 #include "net/peer_calls.h"
 
-#include <semaphore.h>
+#include "base/thread.h"
+
 #include <stdio.h>
 
 static void call_done(struct peer_call *call) {
-    CHECK(sem_post(call->arg) == 0);
+    bell_ring(call->arg);
 }
 
-static bool start_call(struct peer_client *client, struct peer_call *call, sem_t *done) {
+void peer_call_refuse(struct peer_call *call, enum errc code) {
+    call->code = code;
+    call->is_unsent = true;
+    (void)snprintf(call->error, sizeof(call->error), "%s", errc_sentence(code));
+}
+
+static bool start_call(struct peer_client *client, struct peer_call *call, struct bell *done) {
     call->done_cb = call_done;
     call->arg = done;
     const enum errc code = peer_client_call(client, call);
 
     if (code != OK) {
-        call->code = code;
-        call->is_unsent = true;
-        (void)snprintf(call->error, sizeof(call->error), "%s", errc_sentence(code));
+        peer_call_refuse(call, code);
     }
     return code == OK;
 }
 
 void peer_client_call_all(struct peer_client *client, struct peer_call *const *calls, size_t n) {
     size_t running = 0;
-    sem_t done;
+    struct bell done;
 
-    CHECK(sem_init(&done, 0, 0) == 0);
+    bell_init(&done);
     for (size_t i = 0; i < n; i++) {
         running += calls[i] != NULL && start_call(client, calls[i], &done) ? 1 : 0;
     }
-    while (running > 0) {
-        running -= sem_wait(&done) == 0 ? 1 : 0; /* a signal can interrupt the wait */
+    for (; running > 0; running--) {
+        (void)bell_wait(&done, BELL_FOREVER);
     }
-    CHECK(sem_destroy(&done) == 0);
+    bell_fini(&done);
+}
+
+struct peer_call *peer_call_to(const char *region, const char *path, const char *content_type) {
+    struct peer_call *call = peer_call_new();
+
+    if (call != NULL) {
+        call->region = region;
+        call->path = path;
+        call->content_type = content_type;
+    }
+    return call;
 }
 
 bool peer_call_has_succeeded(const struct peer_call *call) {

@@ -4,6 +4,10 @@
 
 #include "net/peer_client.h"
 
+/* Returns an owned call with an empty body, or NULL if memory runs out. Borrows the arguments. */
+struct peer_call *peer_call_to(const char *region, const char *path, const char *content_type);
+/* Gives a call the outcome of not having been sent, for the reason `code`. */
+void peer_call_refuse(struct peer_call *call, enum errc code);
 /* Makes the calls concurrently, and waits for all of them. An element may be NULL. A call that the
  * client refuses gets the reason in its `code`. */
 void peer_client_call_all(struct peer_client *client, struct peer_call *const *calls, size_t n);

@@ -323,8 +323,15 @@ static void keep_current(struct table *from, struct table *to) {
         struct peer_region *entry = &to->entries[i];
         const struct peer_region *former = table_find(from, entry->name);
         char address[LIMIT_ADDRESS + 1];
-        entry->level = former != NULL ? former->level : 0;
-        entry->quiet_until_ms = former != NULL ? former->quiet_until_ms : 0;
+        if (former != NULL) {
+            entry->level = former->level;
+            entry->quiet_until_ms = former->quiet_until_ms;
+        }
+        if (former != NULL && peer_region_is_peer(former)) {
+            entry->probes = former->probes;
+            entry->arrived_ms = former->arrived_ms;
+            entry->is_arrival_retry = former->is_arrival_retry;
+        }
         if (former != NULL && former->all != NULL && entry->all != NULL) {
             address_at(former->all, former->current, address);
             entry->current = address_place(entry->all, address) % address_count(entry->all);
@@ -458,6 +465,29 @@ void peer_regions_note_quiet(struct peer_regions *regions, const char *name, uin
 
     if (entry != NULL) {
         entry->quiet_until_ms = until_ms;
+    }
+    CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+}
+
+void peer_regions_note_probes(struct peer_regions *regions, const char *name,
+                              const struct peer_probes *probes) {
+    CHECK(pthread_mutex_lock(&regions->lock) == 0);
+    struct peer_region *entry = table_find(regions->table, name);
+
+    if (entry != NULL) {
+        entry->probes = *probes;
+    }
+    CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+}
+
+void peer_regions_note_arrival(struct peer_regions *regions, const char *name, uint64_t now_ms,
+                               bool is_retry) {
+    CHECK(pthread_mutex_lock(&regions->lock) == 0);
+    struct peer_region *entry = table_find(regions->table, name);
+
+    if (entry != NULL) {
+        entry->arrived_ms = now_ms;
+        entry->is_arrival_retry = is_retry;
     }
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
 }

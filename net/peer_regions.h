@@ -25,6 +25,17 @@ struct peer {
                             region, tried in turn until one takes the connection */
 };
 
+/* When this node last heard a peer, by the probes of api/status/link_probes.h. All times are
+ * monotonic, and 0 means never. */
+struct peer_probes {
+    uint64_t sent_ms; /* the start of the latest probe */
+    bool is_running;
+    uint64_t result_sent_ms, result_ms; /* the start and the end of the last completed probe */
+    unsigned failures;                  /* in a row */
+    bool is_refused;
+    char error[256];
+};
+
 /* All that is known of one region. */
 struct peer_region {
     char name[LIMIT_REGION_NAME + 1];
@@ -37,7 +48,10 @@ struct peer_region {
     bool is_isolated;        /* it has no part in this region's identities */
     unsigned level;          /* as the region said last; 0: not known */
     uint64_t quiet_until_ms; /* see peer_regions_may_wait_for(); 0: the region answers */
-    size_t current;          /* place of the address that took the last connection */
+    struct peer_probes probes;
+    uint64_t arrived_ms; /* monotonic; the arrival of the peer's own latest probe, or 0 */
+    bool is_arrival_retry;
+    size_t current; /* place of the address that took the last connection */
 };
 
 /* Copies. ERR_INVALID_PARAMETER: a region that is given twice, or an address that is none;
@@ -88,6 +102,12 @@ MUSTCHECK bool peer_regions_find_below(struct peer_regions *regions, unsigned le
 void peer_regions_note_quiet(struct peer_regions *regions, const char *name, uint64_t until_ms);
 bool peer_regions_may_wait_for(struct peer_regions *regions, const char *name, uint64_t now_ms,
                                unsigned quiet_ms);
+
+/* Both functions ignore a region that is not in the table. */
+void peer_regions_note_probes(struct peer_regions *regions, const char *name,
+                              const struct peer_probes *probes);
+void peer_regions_note_arrival(struct peer_regions *regions, const char *name, uint64_t now_ms,
+                               bool is_retry);
 
 /* The first peer behind `after` in order of names ("": of all); "" when there is none. */
 void peer_regions_next(struct peer_regions *regions, const char *after,

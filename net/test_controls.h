@@ -21,7 +21,7 @@ struct test_controls {
     /* True while all nodes start together. Each then opens only one connection to another, because
      * the handshakes of parallel calls would take a third of a reset's time. */
     atomic_bool is_starting;
-    /* Counts the rounds that the nodes have finished (server/due_work.h). Watching this counter is
+    /* Counts the rounds that the nodes have finished (jobs/due_work.h). Watching this counter is
      * much cheaper than querying the nodes repeatedly. */
     _Atomic unsigned n_due_rounds;
     struct test_holds holds;

@@ -3,30 +3,15 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "base/ticker.h"
+#include "replication/ship_board.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 struct backlog {
-    struct backlog_options options;
     struct ship_count counts[LIMIT_SHIP_ROWS];
     size_t n;
-    bool led;
-    struct ticker ticker;
 };
-
-struct backlog *backlog_new(const struct backlog_options *options) {
-    struct backlog *backlog = calloc(1, sizeof(*backlog));
-
-    if (backlog != NULL) {
-        backlog->options = *options;
-    }
-    return backlog;
-}
-
-/* --- one look --- */
 
 static bool add_region(void *arg, const char *region) {
     struct backlog *backlog = arg;
@@ -39,7 +24,8 @@ static bool add_region(void *arg, const char *region) {
     return true;
 }
 
-static enum errc count(struct backlog *backlog, const struct view *view) {
+static enum errc count(void *arg, struct view *view, bool *ret_has_more) {
+    struct backlog *backlog = arg;
     enum errc code;
 
     backlog->n = 0;
@@ -48,12 +34,6 @@ static enum errc count(struct backlog *backlog, const struct view *view) {
         code = view_outbox_sum(view, backlog->counts[i].region, &backlog->counts[i].sum);
     }
     return code;
-}
-
-static void unset_metrics(void) {
-    metric_unset(METRIC_SHIP_LAG);
-    metric_unset(METRIC_SHIP_WAITING);
-    metric_unset(METRIC_SHIP_FAILED_LINKS);
 }
 
 /* Every region that has a label, also one that nothing waits for: a graph of zeros says more than
@@ -78,50 +58,24 @@ static void set_metrics(const struct backlog *backlog, int64_t now_ms) {
     }
 }
 
-void backlog_check(struct backlog *backlog) {
-    const struct backlog_options *options = &backlog->options;
-    int64_t now_ms = world_wall_ms(options->world);
-    bool leads = node_is_leader(options->node);
-    struct view *view;
-
-    if (!leads) {
-        if (backlog->led) {
-            unset_metrics();
-            ship_board_forget_counts(options->board);
-        }
-        backlog->led = false;
-        return;
-    }
-    backlog->led = true;
-    view = view_new(options->engine);
-    if (view != NULL && count(backlog, view) == OK) {
-        set_metrics(backlog, now_ms);
-        ship_board_count(options->board, backlog->counts, backlog->n, now_ms);
-    } else {
-        LOG_WARN("backlog.look", F_STR("reason", "the outbox cannot be read"));
-    }
-    view_free(view);
-}
-
-/* --- the thread --- */
-
-static uint64_t turn(void *arg) {
-    struct backlog *backlog = arg;
-    const uint64_t began_ms = world_mono_ms(backlog->options.world);
+void backlog_job(struct job *job, void *board) {
+    struct backlog backlog;
     uint64_t rest_ms;
 
-    backlog_check(backlog);
-    rest_ms = (world_mono_ms(backlog->options.world) - began_ms) * LIMIT_BACKLOG_REST;
-    return rest_ms < LIMIT_BACKLOG_MS ? LIMIT_BACKLOG_MS : rest_ms;
-}
+    do {
+        const uint64_t began_ms = job_now_ms(job);
+        const int64_t now_ms = world_wall_ms(job_host(job)->world);
 
-void backlog_start(struct backlog *backlog) {
-    ticker_start(&backlog->ticker, "backlog", 0, turn, backlog);
-}
-
-void backlog_free(struct backlog *backlog) {
-    if (backlog != NULL) {
-        ticker_join(&backlog->ticker);
-        free(backlog);
-    }
+        if (job_scan(job, 0, count, &backlog) == OK) {
+            set_metrics(&backlog, now_ms);
+            ship_board_count(board, backlog.counts, backlog.n, now_ms);
+        } else if (job_may_continue(job)) {
+            LOG_WARN("backlog.look", F_STR("reason", "the outbox cannot be read"));
+        }
+        rest_ms = (job_now_ms(job) - began_ms) * LIMIT_BACKLOG_REST;
+    } while (job_sleep(job, rest_ms < LIMIT_BACKLOG_MS ? LIMIT_BACKLOG_MS : rest_ms));
+    metric_unset(METRIC_SHIP_LAG);
+    metric_unset(METRIC_SHIP_WAITING);
+    metric_unset(METRIC_SHIP_FAILED_LINKS);
+    ship_board_forget_counts(board);
 }

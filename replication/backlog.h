@@ -7,27 +7,9 @@
 #ifndef REPLICATION_BACKLOG_H
 #define REPLICATION_BACKLOG_H
 
-#include "base/world.h"
-#include "cluster/raft/node.h"
-#include "replication/ship_board.h"
-#include "storage/engine/engine.h"
+#include "cluster/scheduler/job.h"
 
-struct backlog;
-
-struct backlog_options {
-    struct engine *engine; /* all borrowed for the backlog's life */
-    struct node *node;
-    struct ship_board *board;
-    const struct world *world;
-};
-
-/* Without its thread. Returns owned; NULL without memory. */
-struct backlog *backlog_new(const struct backlog_options *options);
-void backlog_start(struct backlog *backlog);
-/* Ends the thread, and waits for it. Takes NULL too. Before the engine is closed. */
-void backlog_free(struct backlog *backlog);
-
-/* One look, on the caller's thread; only without the thread. */
-void backlog_check(struct backlog *backlog);
+/* The job BACKLOG. Its argument is a struct ship_board. */
+job_fn backlog_job;
 
 #endif

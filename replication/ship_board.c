@@ -15,7 +15,6 @@ struct ship_board {
     size_t n;
     int64_t counted_ms; /* of all */
     unsigned decisions; /* that only a look at all of a service finds */
-    atomic_bool is_comparison_requested;
     atomic_bool compares;
 };
 
@@ -182,16 +181,6 @@ unsigned ship_board_decisions(struct ship_board *board) {
         unlock(board);
     }
     return decisions;
-}
-
-void ship_board_request_comparison(struct ship_board *board) {
-    if (board != NULL) {
-        atomic_store(&board->is_comparison_requested, true);
-    }
-}
-
-bool ship_board_take_comparison_request(struct ship_board *board) {
-    return board != NULL && atomic_exchange(&board->is_comparison_requested, false);
 }
 
 void ship_board_set_compares(struct ship_board *board, bool compares) {

@@ -78,11 +78,6 @@ void ship_board_decide(struct ship_board *board);
 /* How often. */
 unsigned ship_board_decisions(struct ship_board *board);
 
-/* Asks the leader to compare soon with each region for which it has no result, or a result with
- * differences (anti_entropy.h). */
-void ship_board_request_comparison(struct ship_board *board);
-/* Returns whether a comparison was requested since the last call. */
-bool ship_board_take_comparison_request(struct ship_board *board);
 /* Whether regular comparisons are on: [peer] compare_interval is not 0. */
 void ship_board_set_compares(struct ship_board *board, bool compares);
 bool ship_board_compares(struct ship_board *board);

@@ -77,7 +77,9 @@ static struct row *get_row(struct shipper *shipper, const char *region) {
             row->lanes[i].sent.row = row;
             row->lanes[i].decided.row = row;
         }
+        CHECK(pthread_mutex_lock(&shipper->lock) == 0);
         shipper->rows[shipper->n_rows++] = row;
+        CHECK(pthread_mutex_unlock(&shipper->lock) == 0);
     }
     return row;
 }
@@ -161,6 +163,11 @@ static struct lane *row_free_lane(struct row *row) {
         }
     }
     return bytes < BYTES_IN_FLIGHT ? free_one : NULL;
+}
+
+static bool row_is_busy(struct row *row) {
+    return row->outage != OUTAGE_NONE ||
+           (row->is_scanning && (row_is_paced(row) || row_free_lane(row) == NULL));
 }
 
 /* A notice of a promotion and a READ travel towards the primary, so they are never held. */
@@ -342,8 +349,10 @@ static void drop_idle_rows(struct shipper *shipper) {
         struct row *row = shipper->rows[i];
         if (row_is_idle(row) && !row_has_work(row) && !row->tries_next &&
             row->outage == OUTAGE_NONE) {
-            row_free(row);
+            CHECK(pthread_mutex_lock(&shipper->lock) == 0);
             shipper->rows[i] = shipper->rows[--shipper->n_rows];
+            CHECK(pthread_mutex_unlock(&shipper->lock) == 0);
+            row_free(row);
         } else {
             i++;
         }
@@ -395,14 +404,14 @@ static void take_dirty(struct shipper *shipper, uint64_t now_ms, bool is_leader)
     }
     for (size_t i = 0; i < n; i++) {
         mark_dirty(shipper, names[i], true);
-        watermarks_changed(shipper->watermarks, names[i]);
+        scheduler_wake(shipper->options.scheduler, JOB_WATERMARKS, names[i]);
     }
     for (size_t i = 0; i < n_due; i++) {
         struct row *row = get_row(shipper, due[i].region);
         if (row != NULL) {
             ship_row_add_due(row, &due[i].key);
         }
-        watermarks_changed(shipper->watermarks, due[i].region);
+        scheduler_wake(shipper->options.scheduler, JOB_WATERMARKS, due[i].region);
     }
 }
 
@@ -436,7 +445,6 @@ static void tick_holds(struct shipper *shipper) {
             shipper->rows[i]->backoff_ms = 0;
             shipper->rows[i]->retry_at_ms = 0;
         }
-        watermarks_resume(shipper->watermarks);
         group_driver_resume(shipper->groups);
     }
 }
@@ -474,11 +482,12 @@ static void tick(void *arg, unsigned *ret_wait_ms) {
     shipper->wait_ms = is_leader ? (unsigned)(shipper->sweep_at_ms - now_ms) : FOLLOWER_MS;
     shipper->was_leader = is_leader;
     for (size_t i = 0; i < shipper->n_rows; i++) {
-        row_tick(shipper->rows[i], node, is_leader);
+        struct row *row = shipper->rows[i];
+
+        row_tick(row, node, is_leader);
+        atomic_store(&row->is_busy, row_is_busy(row));
     }
     drop_idle_rows(shipper);
-    ship_wait_at_most(shipper, watermarks_tick(shipper->watermarks, node, is_leader));
-    ship_wait_at_most(shipper, anti_entropy_tick(shipper->anti_entropy, is_leader ? node : NULL));
     ship_wait_at_most(shipper, directory_follower_tick(shipper->follower, is_leader ? node : NULL));
     tick_groups(shipper, is_leader ? node : NULL);
     *ret_wait_ms = shipper->wait_ms;
@@ -486,38 +495,13 @@ static void tick(void *arg, unsigned *ret_wait_ms) {
 
 /* ---- Construction, and other threads ---- */
 
-/* For the anti-entropy: the region cannot be reached, or has more to take than goes there at once.
- */
-static bool is_busy(void *arg, const char *region) {
-    struct row *row = find_row(arg, region);
+bool shipper_is_busy(struct shipper *shipper, const char *region) {
+    CHECK(pthread_mutex_lock(&shipper->lock) == 0);
+    const struct row *row = find_row(shipper, region);
+    const bool is_busy = row != NULL && atomic_load(&row->is_busy);
 
-    return row != NULL && (row->outage != OUTAGE_NONE ||
-                           (row->is_scanning && (row_is_paced(row) || row_free_lane(row) == NULL)));
-}
-
-static void try_again(void *arg, const char *region) {
-    struct row *row = get_row(arg, region);
-
-    if (row != NULL) {
-        row->is_dirty = true;
-        row->tries_next = true;
-    }
-}
-
-static struct anti_entropy *make_anti_entropy(struct shipper *shipper) {
-    const struct anti_entropy_options options = {.region = shipper->region,
-                                                 .engine = shipper->options.engine,
-                                                 .client = shipper->options.client,
-                                                 .regions = shipper->options.regions,
-                                                 .world = shipper->options.world,
-                                                 .interval_ms =
-                                                     shipper->options.compare_interval_ms,
-                                                 .board = shipper->options.board,
-                                                 .is_busy = is_busy,
-                                                 .try_again = try_again,
-                                                 .arg = shipper};
-
-    return anti_entropy_new(&options);
+    CHECK(pthread_mutex_unlock(&shipper->lock) == 0);
+    return is_busy;
 }
 
 static struct directory_follower *make_follower(struct shipper *shipper) {
@@ -547,28 +531,24 @@ struct shipper *shipper_new(const struct shipper_options *options) {
     shipper->pace =
         (struct pace){.commits = LIMIT_SHIP_PACED_COMMITS, .gap_max_ms = LIMIT_SHIP_PACED_GAP_MS};
     shipper->recorded = mailbox_new(1); /* replies only: no bound of its own */
-    shipper->anti_entropy = make_anti_entropy(shipper);
     shipper->follower = make_follower(shipper);
     shipper->groups = group_driver_new(&shipper->options, ship_wake, shipper);
     shipper->detector = group_detector_new(&shipper->options, ship_wake, shipper);
     if (options->holds != NULL) {
         shipper->held = held_changes_new(options->holds, options->engine, options->world);
     }
-    if (shipper->recorded == NULL || shipper->anti_entropy == NULL || shipper->follower == NULL ||
-        shipper->groups == NULL || shipper->detector == NULL ||
-        (options->holds != NULL && shipper->held == NULL)) {
+    if (shipper->recorded == NULL || shipper->follower == NULL || shipper->groups == NULL ||
+        shipper->detector == NULL || (options->holds != NULL && shipper->held == NULL)) {
         held_changes_free(shipper->held);
         group_detector_free(shipper->detector);
         group_driver_free(shipper->groups);
         directory_follower_free(shipper->follower);
-        anti_entropy_free(shipper->anti_entropy);
         mailbox_free(shipper->recorded);
         free(shipper);
         return NULL;
     }
     CHECK(pthread_mutex_init(&shipper->lock, NULL) == 0);
     shipper->client = options->client;
-    shipper->watermarks = watermarks_new(&shipper->options, ship_wake, shipper);
     world_random(options->world, &shipper->bucket_seed, sizeof(shipper->bucket_seed));
     peer_client_set_ticker(options->client, tick, shipper);
     return shipper;
@@ -607,9 +587,7 @@ void shipper_free(struct shipper *shipper) {
     held_changes_free(shipper->held);
     group_detector_free(shipper->detector);
     group_driver_free(shipper->groups);
-    watermarks_free(shipper->watermarks);
     directory_follower_free(shipper->follower);
-    anti_entropy_free(shipper->anti_entropy);
     mailbox_free(shipper->recorded);
     CHECK(pthread_mutex_destroy(&shipper->lock) == 0);
     free(shipper);
@@ -626,6 +604,7 @@ int shipper_answer_probe(struct shipper *shipper, const char *from, struct buf *
 
 void shipper_resume(struct shipper *shipper) {
     atomic_store(&shipper->must_resume, true);
+    (void)scheduler_hurry(shipper->options.scheduler, JOB_WATERMARKS);
     shipper_dirty(shipper, NULL);
 }
 

@@ -9,6 +9,7 @@
 #include "base/errc.h"
 #include "base/world.h"
 #include "cluster/raft/node.h"
+#include "cluster/scheduler/scheduler.h"
 #include "crypto/keyring.h"
 #include "net/peer_client.h"
 #include "replication/region_event.h"
@@ -29,11 +30,10 @@ struct shipper_options {
     const struct world *world;
     /* Counts the calls of this node's clients, for whose sake a backlog goes slowly; NULL: none. */
     const _Atomic uint64_t *client_calls;
-    struct peer_regions *regions; /* told how much of this one is there, and compared; NULL: none */
-    /* Between two comparisons of all replicas (replication/anti_entropy.h); 0: none. */
-    uint64_t compare_interval_ms;
-    const char *identity_home; /* borrowed; directory_follower_options.home
-                                  (replication/identities/directory_follower.h) */
+    struct peer_regions *regions; /* may be NULL */
+    struct scheduler *scheduler;  /* is told of changes for the watermarks; may be NULL */
+    const char *identity_home;    /* borrowed; directory_follower_options.home
+                                     (replication/identities/directory_follower.h) */
     /* Returns true while this node runs a rotation attempt for a secret under the prefix, which
      * delays a switchover. It is called on the peer client's thread, and may be NULL. */
     bool (*is_rotating)(void *arg, const char *account, const char *prefix);
@@ -54,6 +54,9 @@ void shipper_dirty(void *arg, const char *region);
 /* This entry of it is new or another one than before: it goes without a search. For
  * node_options.due_cb. */
 void shipper_due(void *arg, const char *region, const struct outbox_key *key);
+/* Returns true if the region is unreachable, or has more to receive than can be sent at once. Any
+ * thread may call it. */
+bool shipper_is_busy(struct shipper *shipper, const char *region);
 /* The two functions below need options.holds. Any thread may call them. */
 /* Ends all retry delays, and takes note of a change of options.holds. */
 void shipper_resume(struct shipper *shipper);

@@ -7,7 +7,6 @@
 
 #include "base/limits.h"
 #include "cluster/raft/pace.h"
-#include "replication/anti_entropy.h"
 #include "replication/groups/group_detector.h"
 #include "replication/groups/group_driver.h"
 #include "replication/held_changes.h"
@@ -15,7 +14,6 @@
 #include "replication/outgoing.h"
 #include "replication/ship_board.h"
 #include "replication/shipper.h"
-#include "replication/watermarks.h"
 #include "storage/txn.h"
 
 #include <pthread.h>
@@ -79,6 +77,7 @@ struct row {
     /* Links that failed because nobody knew the region are tried again by the next scan, and by
        this one: after the table of regions has changed, and by a new leader. */
     bool tries_next, tries_again;
+    atomic_bool is_busy; /* see shipper_is_busy */
     enum outage outage;
     unsigned backoff_ms;
     uint64_t retry_at_ms; /* monotonic; no batch is sent before */
@@ -99,14 +98,12 @@ struct shipper {
     struct due_entry told[SHIP_TOLD_MAX];
     size_t n_told;
     /* The client's thread. */
-    struct anti_entropy *anti_entropy;
     struct directory_follower *follower;
     struct group_driver *groups;
     struct group_detector *detector;
     struct mailbox *recorded;              /* proposals that are back */
     struct due_entry taken[SHIP_TOLD_MAX]; /* what was told, while the rows get it */
-    struct watermarks *watermarks;         /* owned */
-    struct row *rows[LIMIT_SHIP_ROWS];
+    struct row *rows[LIMIT_SHIP_ROWS];     /* changed under the lock, for shipper_is_busy */
     size_t n_rows;
     uint64_t bucket_seed;
     uint64_t sweep_at_ms;

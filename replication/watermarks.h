@@ -1,38 +1,23 @@
-/* Tells every other region how much of this one's primaries is there, so that it knows what it has
- * when this one is lost: a batch without items, once a second while anything changes, else every
- * ten seconds.
+/* Reports to a peer how many of this region's changes it has, so that the peer knows what it lacks
+ * if this region is lost. The report is a batch without items. It is sent once a second while
+ * secrets change, and otherwise every ten seconds.
  *
- * "Complete as of T" means that every change which was acknowledged here by T has been acknowledged
- * there. So the group is asked whether our state is current before it is looked at: a leader that
- * was deposed without knowing it says nothing. Runs in the shipper's tick, in the leader only; an
- * outbox is counted a page at a time, so that shipping goes on.
+ * "Complete as of T" means that the peer has acknowledged every change that this region had
+ * acknowledged by T. A majority must therefore confirm the leader before it reads the outbox.
  *
- * It also says where the nodes of this region are, so that the others find it after its nodes have
- * moved one by one.
- *
- * One that does not take it is an outage, also where nothing waits for it: it is written on the
- * board, and in the metrics. */
+ * The batch also lists the addresses of this region's nodes, so that the peer still finds them
+ * after they have moved one by one. A peer that does not accept the batch has an outage, even if no
+ * change waits for it. */
 #ifndef REPLICATION_WATERMARKS_H
 #define REPLICATION_WATERMARKS_H
 
-#include "replication/shipper.h"
+#include "cluster/scheduler/job.h"
 
-struct watermarks;
-
-/* Borrows what is in the options, for its life. `wake` is called on any thread: the next tick is to
- * come soon. Returns owned; NULL without memory. */
-struct watermarks *watermarks_new(const struct shipper_options *options, void (*wake)(void *arg),
-                                  void *arg);
-/* After the last tick, while the node answers what it was asked or has stopped. Takes NULL too. */
-void watermarks_free(struct watermarks *watermarks);
+/* The job WATERMARKS. `board` is a struct ship_board, or NULL. Wake the job when a change is due to
+ * its peer. Hurry it to end its retry delays, and after a test has moved the clock. */
+job_fn watermarks_job;
 /* The peer addresses of the group's members, separated by commas; "": none is known, as in a group
  * of one that was made without. `out` has room for LIMIT_PEER_ADDRESSES + 1. Pure. */
 void watermarks_addresses(const struct node_status *status, char *out);
-/* Something is due to `region`. */
-void watermarks_changed(struct watermarks *watermarks, const char *region);
-/* Contacts at once the regions that did not answer, or are not confirmed yet. */
-void watermarks_resume(struct watermarks *watermarks);
-/* Returns after how many milliseconds the next tick is to come at the latest. */
-unsigned watermarks_tick(struct watermarks *watermarks, struct node *node, bool is_leader);
 
 #endif

@@ -12,7 +12,6 @@
 #include "storage/rotation.h"
 #include "storage/view.h"
 
-#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,11 +43,7 @@ struct runner {
     /* The scheduler holds this lock while it gives a place away or takes it back. Other threads
      * hold it to read `is_given`, `account` and `name`. */
     pthread_mutex_t lock;
-    struct mailbox *bell; /* without letters */
-    atomic_bool is_stopping;
-    struct catch_up catch_up;
-    pthread_t thread;
-    bool has_thread;
+    bool is_hurried;      /* a test waits for the job to catch up */
     struct due_list list; /* the scheduler's, as the next ones */
     int rest_ms;          /* the list is not new; 0: it is */
     uint64_t watched_ms;  /* monotonic: when places were last looked through */
@@ -69,11 +64,9 @@ struct runner *runner_new(const struct runner_options *options) {
     runner->pace = (struct pace){.commits = options->paced_commits,
                                  .gap_max_ms = LIMIT_ROTATION_PACED_GAP_MS,
                                  .burst = options->parallel};
-    runner->bell = mailbox_new(1);
     runner->places = calloc(options->parallel, sizeof(*runner->places));
-    if (!due_list_init(&runner->list) || runner->bell == NULL || runner->places == NULL) {
+    if (!due_list_init(&runner->list) || runner->places == NULL) {
         due_list_fini(&runner->list);
-        mailbox_free(runner->bell);
         free(runner->places);
         free(runner);
         return NULL;
@@ -83,16 +76,6 @@ struct runner *runner_new(const struct runner_options *options) {
     }
     CHECK(pthread_mutex_init(&runner->lock, NULL) == 0);
     return runner;
-}
-
-struct mailbox *runner_bell(struct runner *runner) {
-    return runner->bell;
-}
-
-const struct catch_up *runner_catch_up(struct runner *runner) {
-    catch_up_request(&runner->catch_up);
-    mailbox_wake(runner->bell);
-    return &runner->catch_up;
 }
 
 /* ---- The places ---- */
@@ -113,7 +96,7 @@ static void *run_place(void *arg) {
     metric_add(METRIC_ROTATIONS_RUNNING, -1);
     atomic_store(&place->has_left, true);
     if (is_settled) {
-        mailbox_wake(runner->bell);
+        scheduler_wake(runner->options.scheduler, JOB_ROTATIONS, NULL);
     }
     return NULL;
 }
@@ -387,7 +370,7 @@ static enum errc give_places(struct look *look, const struct view *view) {
         return OK;
     }
     /* The list limits its scans to save CPU time, which would only delay a test that waits. */
-    if (look->n_free == parallel && catch_up_is_open(&runner->catch_up)) {
+    if (look->n_free == parallel && runner->is_hurried) {
         due_list_forget(&runner->list);
     }
     code = due_list_refresh(&runner->list, view, look->now_ms, is_ours, look, &runner->rest_ms);
@@ -444,48 +427,43 @@ unsigned runner_poll(struct runner *runner) {
     return runner->options.parallel - look.n_free;
 }
 
-/* ---- The scheduler ---- */
+/* ---- The job ---- */
 
-static void *run(void *arg) {
+/* Returns the time until the next turn. */
+static uint64_t turn(struct runner *runner, struct job *job) {
+    const uint64_t began_ms = job_now_ms(job);
+
+    runner->is_hurried = job_is_hurried(job);
+    const bool is_busy = runner_poll(runner) > 0;
+    const uint64_t took_ms = job_now_ms(job) - began_ms;
+    unsigned rest_ms = is_busy ? WATCH_MS : LOOK_MS;
+
+    if (!is_busy && runner->rest_ms == 0 && runner->paced_ms == 0) {
+        job_caught_up(job);
+    }
+    if (runner->rest_ms > 0 && (unsigned)runner->rest_ms < rest_ms) {
+        rest_ms = (unsigned)runner->rest_ms; /* the list may lack the rotation that woke the job */
+    }
+    if (runner->paced_ms > 0 && runner->paced_ms < rest_ms) {
+        rest_ms = runner->paced_ms;
+    }
+    /* If very many rotations are due, the scans take a tenth of a core. */
+    return took_ms > LOOK_MS ? (uint64_t)9 * LOOK_MS : rest_ms + 9 * took_ms;
+}
+
+void runner_job(struct job *job, void *arg) {
     struct runner *runner = arg;
-    const struct world *world = runner->options.tools.world;
-    struct pollfd bell = {.fd = mailbox_fd(runner->bell), .events = POLLIN};
 
     if (!runner->options.keeps_priority) {
         priority_lower(); /* the threads of the places, and their programs, inherit it */
     }
-    while (!atomic_load(&runner->is_stopping)) {
-        uint64_t began_ms = world_mono_ms(world);
-        const uint64_t request = catch_up_begin(&runner->catch_up);
-        const bool is_busy = runner_poll(runner) > 0;
-        int rest_ms = is_busy ? WATCH_MS : LOOK_MS;
-        uint64_t took_ms = world_mono_ms(world) - began_ms;
-        if (!is_busy && runner->rest_ms == 0 && runner->paced_ms == 0) {
-            catch_up_finish(&runner->catch_up, request);
-        }
-        if (runner->rest_ms > 0 && runner->rest_ms < rest_ms) {
-            rest_ms = runner->rest_ms; /* who rang may not have been on the list */
-        }
-        if (runner->paced_ms > 0 && (int)runner->paced_ms < rest_ms) {
-            rest_ms = (int)runner->paced_ms;
-        }
-        /* Where very much is due, a tenth of a core is enough. */
-        (void)poll(&bell, 1, took_ms > LOOK_MS ? 9 * LOOK_MS : rest_ms + 9 * (int)took_ms);
-        (void)mailbox_drain(runner->bell);
+    while (job_sleep(job, turn(runner, job))) {
     }
-    return NULL;
-}
-
-void runner_start(struct runner *runner) {
-    CHECK(pthread_create(&runner->thread, NULL, run, runner) == 0);
-    (void)pthread_setname_np(runner->thread, "rotations");
-    runner->has_thread = true;
+    cancel_places(runner);
 }
 
 void runner_stop(struct runner *runner) {
     if (runner != NULL) {
-        atomic_store(&runner->is_stopping, true);
-        mailbox_wake(runner->bell);
         cancel_places(runner);
     }
 }
@@ -494,11 +472,7 @@ void runner_join(struct runner *runner) {
     if (runner == NULL) {
         return;
     }
-    if (runner->has_thread) {
-        CHECK(pthread_join(runner->thread, NULL) == 0);
-        runner->has_thread = false;
-    }
-    cancel_places(runner); /* one may have begun since runner_stop */
+    cancel_places(runner);
     for (unsigned i = 0; i < runner->options.parallel; i++) {
         if (runner->places[i].is_given) {
             CHECK(pthread_join(runner->places[i].thread, NULL) == 0);
@@ -515,7 +489,6 @@ void runner_free(struct runner *runner) {
     runner_join(runner);
     (void)pthread_mutex_destroy(&runner->lock);
     due_list_fini(&runner->list);
-    mailbox_free(runner->bell);
     free(runner->places);
     free(runner);
 }

@@ -9,14 +9,14 @@
 #ifndef ROTATION_RUNNER_H
 #define ROTATION_RUNNER_H
 
-#include "base/catch_up.h"
-#include "base/mailbox.h"
+#include "cluster/scheduler/scheduler.h"
 #include "rotation/attempt.h"
 
 struct runner;
 
 struct runner_options {
     struct rotation_tools tools;
+    struct scheduler *scheduler; /* runs runner_job; may be NULL */
     unsigned parallel; /* at most LIMIT_ROTATION_PARALLEL; 0: what is due is only counted */
     /* Beyond `parallel` in a row, they begin so many commits apart (cluster/raft/pace.h); 0: as
        soon as there is a place. */
@@ -26,22 +26,17 @@ struct runner_options {
     bool (*is_held_cb)(void *arg);
 };
 
-/* Without its thread. Returns owned; NULL without memory. */
+/* Returns owned; NULL without memory. */
 struct runner *runner_new(const struct runner_options *options);
-void runner_start(struct runner *runner);
-/* Who asked for a rotation wakes this (mailbox_wake), so that it begins now and not with the next
- * look. Borrowed. */
-struct mailbox *runner_bell(struct runner *runner);
-/* Makes the runner scan at once. The request is finished when no rotation is running or can begin,
- * and is borrowed. Any thread may call it. */
-const struct catch_up *runner_catch_up(struct runner *runner);
-/* Begins nothing any more, and cancels what is under way. Does not wait; takes NULL too. Any
- * thread. */
+/* The job ROTATIONS. Its argument is the runner. Wake the job after a request for a rotation. It
+ * has caught up when no rotation is running or can begin. */
+job_fn runner_job;
+/* Cancels the running attempts, and does not wait. Accepts NULL. Any thread may call it. */
 void runner_stop(struct runner *runner);
-/* After runner_stop and node_stop, which answers what was proposed. Waits for the functions to
+/* After scheduler_join and node_stop, which answers what was proposed. Waits for the functions to
  * notice that they are cancelled; then nobody is told anything any more. Takes NULL too. */
 void runner_join(struct runner *runner);
-/* When nobody rings any more. Joins, unless that was done. Takes NULL too. */
+/* Joins, unless that was done. Takes NULL too. */
 void runner_free(struct runner *runner);
 
 /* Returns true while an attempt is running for a secret of `account` whose name begins with
@@ -50,8 +45,8 @@ bool runner_is_rotating(struct runner *runner, const char *account, const char *
 /* Copies the name of a secret for which an attempt is running, or "". Any thread may call it. */
 void runner_name_running(struct runner *runner, char ret[LIMIT_NAME + 1]);
 
-/* One look, on the caller's thread: what the runner's does again and again. Only without that
- * thread. Returns how many are under way. */
+/* One look, on the caller's thread: what the job does again and again. Only without the
+ * job. Returns how many are under way. */
 unsigned runner_poll(struct runner *runner);
 
 #endif

@@ -30,6 +30,7 @@ static enum errc open_client(struct service *service, const struct config *confi
     if (code == OK) {
         service->regions = peer_client_regions(service->peers);
         service->board = ship_board_new();
+        ship_board_set_compares(service->board, config->compare_interval != 0);
         code = made(service->board, err);
     }
     return code;
@@ -56,7 +57,7 @@ enum errc other_regions_open(struct service *service, const struct config *confi
             .world = service->world,
             .client_calls = &ret->client_calls,
             .regions = service->regions,
-            .compare_interval_ms = (uint64_t)config->compare_interval * 1000,
+            .scheduler = service->scheduler,
             .identity_home = service->identity_home,
             .is_rotating = is_rotating,
             .is_rotating_arg = runner,

@@ -5,7 +5,6 @@
 #include "api/request_regions.h"
 #include "replication/shipper.h"
 #include "server/dev/test/test_node.h"
-#include "server/jobs.h"
 #include "server/subsystems.h"
 #include "state/commands/state.h"
 #include "storage/directory.h"
@@ -59,7 +58,7 @@ static bool obtain_identities(struct parts *parts) {
         return false;
     }
     if (service->identity_home == NULL || strcmp(service->identity_home, service->region) == 0) {
-        (void)jobs_catch_up(parts->jobs);
+        (void)scheduler_hurry(service->scheduler, JOB_EXPIRY);
     } else {
         shipper_hurry_directory(service->shipper);
     }

@@ -90,6 +90,7 @@ struct runner *rotations_runner(const struct service *service, const struct conf
                   .retry_ms = config->rotation_retry * 1000,
                   .told_cb = on_told,
                   .told_arg = (void *)(uintptr_t)service},
+        .scheduler = service->scheduler,
         .parallel = (unsigned)config->rotation_parallel,
         .paced_commits = service->test == NULL ? LIMIT_ROTATION_PACED_COMMITS : 0,
         .keeps_priority = service->test != NULL,

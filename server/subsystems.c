@@ -1,7 +1,6 @@
 #include "server/subsystems.h"
 
 #include "api/access/used_keys.h"
-#include "api/copies/copier.h"
 #include "api/first_reads.h"
 #include "api/group_monitor.h"
 #include "api/http/http_server.h"
@@ -9,8 +8,6 @@
 #include "api/listeners/console_page.h"
 #include "api/listeners/peer_listener.h"
 #include "api/listeners/test_listener.h"
-#include "api/peer/key_syncer.h"
-#include "api/peer/key_use_recorder.h"
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/status/telemetry.h"
@@ -27,11 +24,11 @@
 #include "cluster/raft/node.h"
 #include "cluster/root_key/root_key_manager.h"
 #include "crypto/keyring.h"
+#include "jobs/key_use_recorder.h"
 #include "net/link_faults.h"
 #include "net/peer_client.h"
 #include "net/resolver.h"
 #include "net/test_controls.h"
-#include "replication/backlog.h"
 #include "replication/shipper.h"
 #include "server/administrators.h"
 #include "server/certificates.h"
@@ -40,8 +37,6 @@
 #include "server/config/node_identity.h"
 #include "server/connections.h"
 #include "server/dev/fault.h"
-#include "server/due_work.h"
-#include "server/jobs.h"
 #include "server/other_regions.h"
 #include "server/rotations.h"
 #include "server/web_identities.h"
@@ -182,13 +177,14 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     struct service *service = &parts->service;
     enum errc code;
 
+    service->scheduler = scheduler_new();
     service->signing_cache = signing_cache_new();
     service->policies = policy_cache_new();
     service->first_reads = first_reads_new();
     service->used_keys = used_keys_new();
     service->group_monitor = group_monitor_new(service->engine);
     service->watch_hub = watch_hub_new(service);
-    if (service->signing_cache == NULL || service->policies == NULL ||
+    if (service->scheduler == NULL || service->signing_cache == NULL || service->policies == NULL ||
         service->first_reads == NULL || service->used_keys == NULL ||
         service->group_monitor == NULL || service->watch_hub == NULL) {
         return err_default(err, ERR_NO_MEMORY);
@@ -208,12 +204,13 @@ static void free_service(struct parts *parts) {
     peer_client_close(service->peers);
     other_regions_free(&parts->others);
     runner_free(parts->runner);
-    due_work_free(parts->due_work);
+    if (service->due_board != NULL) {
+        due_board_fini(service->due_board);
+    }
     backup_manager_free(parts->service.backups);
     root_key_manager_free(service->manager);
     trail_free(service->trail);
     node_free(service->node);
-    copier_free(parts->copier);
     ship_board_free(service->board);
     region_clock_free(service->clock);
     peer_client_stop(service->peers);
@@ -224,6 +221,7 @@ static void free_service(struct parts *parts) {
     used_keys_free(service->used_keys);
     policy_cache_free(service->policies);
     signing_cache_free(service->signing_cache);
+    scheduler_free(service->scheduler);
 }
 
 static enum errc open_listeners(struct parts *parts, struct err *err) {
@@ -331,12 +329,16 @@ static bool may_lead(void *arg) {
 }
 
 /* Called on the Raft thread when changes are queued for replication to `region`. The special value
- * COPIES means that a cross-account copy is stale. NULL means all regions and COPIES. */
+ * COPIES means that a cross-account copy is stale. NULL means that the node has begun to lead, or
+ * that anything may have changed. */
 static void on_dirty(void *arg, const char *region) {
     struct parts *parts = arg;
 
+    if (region == NULL) {
+        scheduler_review(parts->service.scheduler);
+    }
     if (region == NULL || strcmp(region, COPIES) == 0) {
-        copier_wake(parts->copier);
+        scheduler_wake(parts->service.scheduler, JOB_COPIES, NULL);
     }
     if (region == NULL || strcmp(region, COPIES) != 0) {
         shipper_dirty(parts->others.shipper, region);
@@ -347,7 +349,7 @@ static void on_due(void *arg, const char *region, const struct outbox_key *key) 
     struct parts *parts = arg;
 
     if (strcmp(region, COPIES) == 0) {
-        copier_wake(parts->copier);
+        scheduler_wake(parts->service.scheduler, JOB_COPIES, NULL);
     } else {
         shipper_due(parts->others.shipper, region, key);
     }
@@ -416,19 +418,6 @@ static void on_snapshot_fetched(void *arg) {
     CHECK(kill(getpid(), SIGUSR2) == 0);
 }
 
-static enum errc make_copier(struct parts *parts, struct err *err) {
-    const struct service *service = &parts->service;
-    const struct copier_options options = {.region = service->region,
-                                           .engine = service->engine,
-                                           .keyring = service->keyring,
-                                           .policies = service->policies,
-                                           .trail = service->trail,
-                                           .world = service->world};
-
-    parts->copier = copier_new(&options);
-    return made(parts->copier, err);
-}
-
 static enum errc make_installer(struct parts *parts, struct err *err) {
     const struct installer_options options = {.data = parts->config->data,
                                               .peers = parts->service.peers,
@@ -438,39 +427,15 @@ static enum errc make_installer(struct parts *parts, struct err *err) {
     return installer_new(&options, &parts->installer, err);
 }
 
-static enum errc make_jobs(struct parts *parts, struct err *err) {
-    const struct service *service = &parts->service;
-    const struct jobs_options jobs = {
-        .engine = service->engine,
-        .node = service->node,
-        .keyring = service->keyring,
-        .region = service->region,
-        .identity_home = service->identity_home,
-        .world = service->world,
-        .quotas = service->quotas,
-        .trail = service->trail,
-        .interval_ms = (unsigned)parts->config->jobs_interval * 1000,
-        /* Without the folder, the jobs accept any jump of the clock, as a test needs. */
-        .data = service->test == NULL ? service->data : NULL,
-        .clock = service->clock,
-    };
-    const struct backlog_options backlog = {.engine = service->engine,
-                                            .node = service->node,
-                                            .board = service->board,
-                                            .world = service->world};
+static enum errc make_runner(struct parts *parts, struct err *err) {
+    struct service *service = &parts->service;
 
-    parts->jobs = jobs_new(&jobs);
-    parts->backlog = backlog_new(&backlog);
+    if (service->test != NULL) {
+        due_board_init(&parts->due_board, service->world, parts->config->rotation_parallel > 0);
+        service->due_board = &parts->due_board;
+    }
     parts->runner = rotations_runner(service, parts->config);
-    if (parts->jobs == NULL || parts->backlog == NULL || parts->runner == NULL) {
-        return err_default(err, ERR_NO_MEMORY);
-    }
-    parts->service.rotations = runner_bell(parts->runner);
-    if (service->test == NULL) {
-        return OK;
-    }
-    parts->due_work = due_work_new(&parts->service, parts->config->rotation_parallel > 0);
-    return made(parts->due_work, err);
+    return made(parts->runner, err);
 }
 
 static enum errc make_manager(struct parts *parts, struct err *err) {
@@ -523,11 +488,8 @@ static enum errc make_backup_manager(struct parts *parts, struct err *err) {
 /* Starts the Raft node, and creates the background workers that propose commands to it. */
 static enum errc start_node(struct parts *parts, struct err *err) {
     struct service *service = &parts->service;
-    enum errc code = make_copier(parts, err);
+    enum errc code = make_installer(parts, err);
 
-    if (code == OK) {
-        code = make_installer(parts, err);
-    }
     if (code == OK) {
         code = run_node(parts, err);
     }
@@ -536,7 +498,7 @@ static enum errc start_node(struct parts *parts, struct err *err) {
         code = made(service->clock, err);
     }
     if (code == OK) {
-        code = make_jobs(parts, err);
+        code = make_runner(parts, err);
     }
     if (code == OK) {
         code = make_manager(parts, err);
@@ -546,18 +508,12 @@ static enum errc start_node(struct parts *parts, struct err *err) {
 
 /* node_stop fails all pending proposals, which unblocks the threads that are joined after it. */
 static void stop_node(struct parts *parts) {
-    backlog_free(parts->backlog);
     cloud_regions_join(parts->others.clouds);
     peer_client_close(parts->service.peers);
     vitals_free(parts->vitals);
     node_stop(parts->service.node);
     installer_free(parts->installer);
-    due_work_join(parts->due_work);
-    jobs_free(parts->jobs);
-    copier_join(parts->copier);
-    key_syncer_free(parts->key_syncer);
-    key_use_recorder_free(parts->key_use_recorder);
-    ticker_join(&parts->key_copy_sender.ticker);
+    scheduler_join(parts->service.scheduler);
     runner_join(parts->runner);
     backup_manager_join(parts->service.backups);
     root_key_manager_join(parts->service.manager);
@@ -590,37 +546,16 @@ static enum errc serve(struct parts *parts, struct err *err) {
         code = http_server_start(parts->http, err);
     }
     if (code == OK) {
-        jobs_start(parts->jobs);
-        runner_start(parts->runner);
-        copier_start(parts->copier, parts->service.node, parts->service.clock);
-        backlog_start(parts->backlog);
+        jobs_start(parts);
         cloud_regions_start(parts->others.clouds);
         backup_manager_start(parts->service.backups);
-        key_copy_sender_start(&parts->key_copy_sender, &parts->service);
-        parts->service.key_copies = &parts->key_copy_sender.ticker;
-        parts->key_syncer = key_syncer_start(&parts->service);
-        parts->service.key_syncer = parts->key_syncer;
-        code = made(parts->key_syncer, err);
-    }
-    if (code == OK) {
-        parts->key_use_recorder = key_use_recorder_start(&parts->service);
-        code = made(parts->key_use_recorder, err);
-    }
-    if (code == OK) {
         parts->vitals = vitals_start(&parts->service, parts->http);
         code = made(parts->vitals, err);
-    }
-    if (code == OK && parts->due_work != NULL) {
-        due_work_start(parts->due_work,
-                       &(struct due_workers){parts->jobs, parts->runner, parts->key_syncer});
     }
     return code;
 }
 
 static void drain(struct parts *parts) {
-    /* A request can outlast the grace period, and must then not wake a syncer that was freed. */
-    parts->service.key_syncer = NULL;
-    parts->service.key_copies = NULL;
     vitals_stop(parts->vitals);
     key_use_recorder_flush(&parts->service);
     http_server_drain(parts->http, SERVER_GRACE_MS);
@@ -681,10 +616,9 @@ size_t subsystems_start(struct parts *parts, enum errc *ret_code, struct err *er
 /* Outbound calls are cancelled first, so that an unresponsive host cannot delay the shutdown. */
 void subsystems_stop(struct parts *parts, size_t n) {
     resolver_set_stopping(true);
-    jobs_stop(parts->jobs);
+    scheduler_stop(parts->service.scheduler);
     cloud_regions_stop(parts->others.clouds);
     runner_stop(parts->runner);
-    copier_stop(parts->copier);
     backup_manager_stop(parts->service.backups);
     web_identities_stop(&parts->web_identities);
     root_key_manager_stop(parts->service.manager);

@@ -2,7 +2,6 @@
 #ifndef SERVER_SUBSYSTEMS_H
 #define SERVER_SUBSYSTEMS_H
 
-#include "api/peer/key_copy_sender.h"
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/status/telemetry.h"
@@ -13,6 +12,7 @@
 #include "server/config/audit_paths.h"
 #include "server/config/config.h"
 #include "server/disk_reserve.h"
+#include "server/jobs.h"
 #include "server/live_settings.h"
 #include "server/other_regions.h"
 #include "server/web_identities.h"
@@ -33,17 +33,12 @@ struct parts {
     struct installer *installer;
     struct audit_paths audit_paths;
     struct disk_reserve disk_reserve;
-    struct jobs *jobs;
-    struct copier *copier;
-    struct key_syncer *key_syncer;
-    struct key_use_recorder *key_use_recorder;
-    struct key_copy_sender key_copy_sender;
+    struct job_options job_options;
     struct vitals_checker *vitals;
     struct scrubber *scrubber;
-    struct backlog *backlog;
     struct runner *runner;
-    struct world test_world;   /* the service's world in a node of `redoubt dev --test` */
-    struct due_work *due_work; /* NULL except in such a node */
+    struct world test_world;    /* the service's world in a node of `redoubt dev --test` */
+    struct due_board due_board; /* used only in such a node */
     struct telemetry telemetry;
     /* A test node's store that is already open. The server takes it. Either pointer may be NULL. */
     struct engine **opened_store;

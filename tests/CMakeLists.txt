@@ -15,8 +15,8 @@ set(WITH_THREADS api/http/http_admission api/http/http_aside api/http/http_limit
     api/throttle audit/trail backup/manager/backup_manager backup/target/carriers base/child base/metrics base/threads net/http_call net/peer_regions
     net/resolver cluster/raft/silent_names cluster/raft/group
     cluster/raft/installer cluster/raft/node cluster/raft/standing cluster/raft/transport/transport_names cluster/root_key/root_key_manager
-    crypto/keyring crypto/sigv4/credentials replication/backlog replication/shipper rotation/event_hook rotation/functions server/cli/node_cli
-    server/jobs storage/engine/hot_records transfer/vault/vault_source)
+    crypto/keyring crypto/sigv4/credentials cluster/scheduler/scheduler replication/shipper rotation/event_hook rotation/functions server/cli/node_cli
+    storage/engine/hot_records transfer/vault/vault_source)
 # These unit tests compute for long. Their second run, under AddressSanitizer, is in the tier all.
 set(SANITIZED_LATE api/access/permissions api/admin/events_pages api/secretsmanager/list_random backup/manager/holes crypto/root_key/root_source
     model/policy_reach model/schedule_random replication/identities/directory_histories replication/exchange replication/lives_random storage/index
@@ -24,6 +24,8 @@ set(SANITIZED_LATE api/access/permissions api/admin/events_pages api/secretsmana
     replication/shipper_turns api/admin/identity backup/damage backup/moments cluster/raft/group cluster/raft/standing
     cluster/raft/transport/transport_refusals crypto/tls/tls_node server/dev/test/seed_plan state/commands/grants
     storage/checkpoint/checkpoint storage/switch)
+# These unit tests run jobs on their own clock (unit/support/job_rig.h).
+set(WITH_FIBERS jobs/expiry replication/backlog replication/shipper_turns replication/watermarks)
 set(WITH_OPENSSL backup/manager/holes backup/recovery)
 
 file(GLOB_RECURSE UNIT_SOURCES RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit CONFIGURE_DEPENDS unit/*.c)
@@ -36,6 +38,9 @@ foreach(source ${UNIT_SOURCES})
   # _FORTIFY_SOURCE does not work and the two warnings are often wrong.
   target_compile_options(${program} PRIVATE ${REDOUBT_WARNINGS} -O0 -Wp,-U_FORTIFY_SOURCE -Wno-format-truncation -Wno-restrict)
   target_link_libraries(${program} PRIVATE ${folder} ${CMOCKA_LIBRARY})
+  if(name IN_LIST WITH_FIBERS)
+    target_sources(${program} PRIVATE sim_kit/fibers.c)
+  endif()
   set(more "")
   if(name IN_LIST WITH_THREADS)
     list(APPEND more TSAN full)

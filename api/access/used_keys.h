@@ -1,5 +1,5 @@
 /* A node's table of the access keys that it has recently verified. Requests only update the table.
- * api/peer/key_use_recorder.h stores its content from time to time. Any thread. */
+ * jobs/key_use_recorder.h stores its content from time to time. Any thread. */
 #ifndef API_ACCESS_USED_KEYS_H
 #define API_ACCESS_USED_KEYS_H
 

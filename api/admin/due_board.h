@@ -1,10 +1,14 @@
-/* Connects the operation RunDueWork with the thread that does the work (server/due_work.h).
+/* Connects the operation RunDueWork with the job that does the work (jobs/due_work.h).
  * Only the nodes of `redoubt dev --test` have a board. */
 #ifndef API_ADMIN_DUE_BOARD_H
 #define API_ADMIN_DUE_BOARD_H
 
 #include "base/limits.h"
-#include "base/ticker.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
 
 enum {
     DUE_REGIONS_TEXT = LIMIT_PEERS * (LIMIT_REGION_NAME + 1),
@@ -14,12 +18,14 @@ enum {
 struct due_progress {
     int64_t round;       /* the latest round that has finished */
     int64_t next_due_ms; /* at the end of that round, the next time with work; 0 if there is none */
-    int64_t key_changes; /* key_syncer_changes at the end of that round */
+    int64_t key_changes; /* `key_changes` of the board at the end of that round */
     char pending[DUE_PENDING_TEXT]; /* a clause that names what the current round waits for */
 };
 
 struct due_board {
-    struct ticker ticker;
+    bool rotates; /* false if [rotation] parallel is 0 */
+    _Atomic int64_t
+        key_changes; /* counts the changes of multi-Region keys that the node has stored */
     /* No rotation begins until this value equals the world's shift. */
     _Atomic int64_t accepted_shift_ms;
 

@@ -47,7 +47,7 @@ static enum errc run_due_work(struct task *task) {
     board->requested_round = in->round.value;
     (void)snprintf(board->unreachable, sizeof(board->unreachable), "%s", in->unreachable);
     if (is_new) {
-        ticker_wake(&board->ticker);
+        scheduler_wake(service->scheduler, JOB_DUE_WORK, NULL);
     }
     CHECK(pthread_mutex_unlock(&board->lock) == 0);
     out->leads = op_bool(node_is_current_leader(service->node));

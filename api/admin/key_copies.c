@@ -1,8 +1,8 @@
-/* Stores the policies of another member's KMS keys (api/peer/key_copy_sender.h). */
+/* Stores the policies of another member's KMS keys (jobs/key_copy_sender.h). */
 #include "storage/key_copies.h"
 
 #include "api/admin/admin.h"
-#include "api/peer/key_copy_sender.h"
+#include "api/peer/key_changes.h"
 
 #include <string.h>
 

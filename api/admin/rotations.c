@@ -61,9 +61,7 @@ static enum errc reply_started(struct task *task) {
     struct rotation_event event = {
         .account = in->account, .arn = arn, .time_ms = task->context->now_ms};
 
-    if (task->service->rotations != NULL) {
-        mailbox_wake(task->service->rotations);
-    }
+    scheduler_wake(task->service->scheduler, JOB_ROTATIONS, NULL);
     if (arn == NULL) {
         return ERR_NO_MEMORY;
     }

@@ -2,7 +2,6 @@
  * (server/dev/test/wait.h and holds.h). Other nodes answer only the questions for pending work, so
  * that tests of real servers can wait for it too (tests/process/background.py). */
 #include "api/admin/admin.h"
-#include "api/peer/key_syncer.h"
 #include "api/status/pending_work.h"
 #include "net/test_controls.h"
 #include "replication/directory_page.h"
@@ -97,7 +96,7 @@ static enum errc report_pending(struct task *task) {
     out->exists = op_bool(work->has_secret);
     /* Otherwise each step of an exchange of keys could wait a second for its turn. */
     if (work->has_keys) {
-        key_syncer_wake(task->service->key_syncer);
+        scheduler_wake(task->service->scheduler, JOB_KEY_EXCHANGE, NULL);
     }
     return code;
 }
@@ -276,7 +275,7 @@ static enum errc control_replication(struct task *task) {
     }
     if (admin_how_has(in->how, "resume")) {
         shipper_resume(service->shipper);
-        key_syncer_resume(service->key_syncer);
+        (void)scheduler_hurry(service->scheduler, JOB_KEY_EXCHANGE);
     }
     if (admin_how_has(in->how, "identities")) {
         shipper_hurry_directory(service->shipper);

@@ -2,11 +2,10 @@
 
 #include "api/access/copy_access.h"
 #include "api/copies/copy_right.h"
+#include "api/request.h"
 #include "api/service_event.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/ticker.h"
-#include "cluster/raft/decide.h"
 #include "model/secret_id.h"
 #include "replication/replicated_fields.h"
 #include "state/commands/link_message.h"
@@ -26,16 +25,13 @@ enum {
     COPIER_ROWS = 64, /* the number of stale copies that are read from one view */
 };
 
+/* One pass over the stale copies. */
 struct copier {
-    struct copier_options options;
-    struct node *node;
-    const struct region_clock *clock;
-    atomic_bool is_stopping;
-    struct ticker ticker;
-    atomic_bool has_started; /* copier_wake does nothing until this is set */
-    /* The stale copies that the current scan has found. Only the copier's thread uses them. */
-    struct name_place rows[COPIER_ROWS];
+    struct job *job;
+    const struct service *service;
+    struct name_place rows[COPIER_ROWS]; /* the current page */
     size_t n_rows;
+    bool has_applied; /* a command was applied in this pass */
 };
 
 struct work {
@@ -53,7 +49,7 @@ struct work {
 
 static struct vault_place place_of(const struct work *work, const char *account,
                                    const Redoubt__Secret *secret, const char *version_id) {
-    return (struct vault_place){.region = work->copier->options.region,
+    return (struct vault_place){.region = work->copier->service->region,
                                 .account = account,
                                 .name = secret->name,
                                 .suffix = secret->suffix,
@@ -63,7 +59,7 @@ static struct vault_place place_of(const struct work *work, const char *account,
 /* Decrypts a value of the primary, and encrypts it under the copy's key. */
 static enum errc seal_again(struct work *work, const Redoubt__Version *version,
                             const char *key_name, Redoubt__NewValue *ret) {
-    struct keyring *keyring = work->copier->options.keyring;
+    struct keyring *keyring = work->copier->service->keyring;
     const char *there = work->primary->account_link->account;
     const struct vault_place from =
         place_of(work, work->place->account, work->primary, version->id);
@@ -159,16 +155,16 @@ static enum errc gather(struct work *work) {
 }
 
 static enum errc ask(struct work *work) {
-    const struct copier_options *options = &work->copier->options;
+    const struct service *service = work->copier->service;
     struct op_context context = {.arena = &work->arena,
-                                 .world = options->world,
-                                 .policies = options->policies,
+                                 .world = service->world,
+                                 .policies = service->policies,
                                  .account = work->place->account,
-                                 .region = options->region,
-                                 .signed_region = options->region,
+                                 .region = service->region,
+                                 .signed_region = service->region,
                                  .view = work->view,
-                                 .keyring = options->keyring,
-                                 .now_ms = region_clock_date_ms(work->copier->clock),
+                                 .keyring = service->keyring,
+                                 .now_ms = region_clock_date_ms(work->copier->service->clock),
                                  .err = &work->err};
 
     return copy_right_ask(&context, work->primary, work->copy);
@@ -176,30 +172,30 @@ static enum errc ask(struct work *work) {
 
 /* Writes the outcome to the audit trail. */
 static void tell(const struct work *work, const char *failure) {
-    const struct copier_options *options = &work->copier->options;
+    const struct service *service = work->copier->service;
     const Redoubt__AccountLink *link = work->primary->account_link;
     char arn[ARN_MAX], copy[ARN_MAX];
-    const struct service_event event = {.world = options->world,
+    const struct service_event event = {.world = service->world,
                                         .service = AWS_SECRETSMANAGER,
                                         .name = failure != NULL ? "ReplicationFailed"
                                                                 : "ReplicationSucceeded",
-                                        .region = options->region,
+                                        .region = service->region,
                                         .account = work->place->account,
                                         .arn = arn,
                                         .error = failure,
                                         .reason = copy,
-                                        .time_ms = world_wall_ms(options->world)};
+                                        .time_ms = world_wall_ms(service->world)};
     struct buf events;
 
-    if (options->trail == NULL) {
+    if (service->trail == NULL) {
         return;
     }
-    secret_arn(arn, sizeof(arn), options->region, work->place->account, work->primary->name,
+    secret_arn(arn, sizeof(arn), service->region, work->place->account, work->primary->name,
                work->primary->suffix);
-    secret_arn(copy, sizeof(copy), options->region, link->account, link->name, link->suffix);
+    secret_arn(copy, sizeof(copy), service->region, link->account, link->name, link->suffix);
     buf_init(&events, LIMIT_AUDIT_MEMBER);
     service_event_write(&events, &event);
-    trail_tell(options->trail, &events);
+    trail_tell(service->trail, &events);
 }
 
 /* Proposes COPY_PUT, and returns whether it was applied. The command updates the copy, or records
@@ -230,9 +226,10 @@ static bool decide(struct work *work, const char *failure) {
     put.values = failure == NULL ? work->values : NULL;
     put.n_values = failure == NULL ? work->n_values : 0;
     put.has_now_ms = true;
-    put.now_ms = region_clock_date_ms(work->copier->clock);
+    put.now_ms = region_clock_date_ms(work->copier->service->clock);
     proposal = proposal_new(COMMAND_COPY_PUT, &put.base);
-    is_decided = proposal != NULL && node_decide(work->copier->node, proposal) == OK;
+    is_decided = proposal != NULL && job_propose_all(work->copier->job, &proposal, 1) == 1 &&
+                 proposal->code == OK;
     if (is_decided && proposal->result->name != NULL) {
         tell(work, failure);
     }
@@ -326,80 +323,32 @@ static bool take_row(void *arg, const struct name_place *place, int64_t since_ms
     return copier->n_rows < COPIER_ROWS;
 }
 
-/* Updates the next batch of stale copies, starting after `after`. Adds the number of applied
- * commands to *ret_done. Returns whether the scan should continue. */
-static bool look_behind(struct copier *copier, const struct name_place *after, unsigned *ret_done) {
-    struct view *view = view_new(copier->options.engine);
-    enum errc code;
+static enum errc copy_page(void *arg, struct view *view, bool *ret_has_more) {
+    struct copier *copier = arg;
+    const struct name_place last = copier->rows[COPIER_ROWS - 1];
+    const bool is_first = copier->n_rows == 0;
 
     copier->n_rows = 0;
-    code = view != NULL ? view_each_copying(view, false, after, take_row, copier) : ERR_NO_MEMORY;
-    if (code != OK) {
-        LOG_WARN("copies.look", F_STR("error", errc_sentence(code)));
+    const enum errc code =
+        view_each_copying(view, false, is_first ? NULL : &last, take_row, copier);
+
+    for (size_t i = 0; code == OK && i < copier->n_rows && job_may_continue(copier->job); i++) {
+        copier->has_applied = copy_one(copier, view, &copier->rows[i]) || copier->has_applied;
     }
-    for (size_t i = 0; code == OK && i < copier->n_rows && !atomic_load(&copier->is_stopping);
-         i++) {
-        *ret_done += copy_one(copier, view, &copier->rows[i]) ? 1 : 0;
-    }
-    view_free(view);
-    return code == OK && copier->n_rows == COPIER_ROWS && !atomic_load(&copier->is_stopping);
+    *ret_has_more = copier->n_rows == COPIER_ROWS;
+    return code;
 }
 
-/* Scans again at once after any progress, because a copy may still be incomplete or stale. */
-static uint64_t turn(void *arg) {
-    struct copier *copier = arg;
-    struct name_place last;
-    unsigned n_done = 0;
-    bool is_first = true;
-    bool goes_on = node_is_leader(copier->node);
+void copier_job(struct job *job, void *service) {
+    struct copier copier = {.job = job, .service = service};
 
-    while (goes_on) {
-        goes_on = look_behind(copier, is_first ? NULL : &last, &n_done);
-        if (goes_on) {
-            last = copier->rows[copier->n_rows - 1];
-            is_first = false;
+    do {
+        copier.n_rows = 0;
+        copier.has_applied = false;
+        const enum errc code = job_scan(job, 0, copy_page, &copier);
+
+        if (code != OK && job_may_continue(job)) {
+            LOG_WARN("copies.look", F_STR("error", errc_sentence(code)));
         }
-    }
-    return n_done > 0 ? 0 : REST_MS;
-}
-
-struct copier *copier_new(const struct copier_options *options) {
-    struct copier *copier = calloc(1, sizeof(*copier));
-
-    if (copier != NULL) {
-        copier->options = *options;
-    }
-    return copier;
-}
-
-void copier_start(struct copier *copier, struct node *node, const struct region_clock *clock) {
-    copier->node = node;
-    copier->clock = clock;
-    ticker_start(&copier->ticker, "copies", 0, turn, copier);
-    atomic_store(&copier->has_started, true);
-}
-
-void copier_wake(struct copier *copier) {
-    if (copier != NULL && atomic_load(&copier->has_started)) {
-        ticker_wake(&copier->ticker);
-    }
-}
-
-void copier_stop(struct copier *copier) {
-    if (copier != NULL) {
-        atomic_store(&copier->is_stopping, true);
-        ticker_stop(&copier->ticker);
-    }
-}
-
-void copier_join(struct copier *copier) {
-    copier_stop(copier);
-    if (copier != NULL) {
-        ticker_join(&copier->ticker);
-    }
-}
-
-void copier_free(struct copier *copier) {
-    copier_join(copier);
-    free(copier);
+    } while (job_sleep(job, copier.has_applied ? 0 : REST_MS));
 }

@@ -5,7 +5,7 @@
  * 3. This region reports that to the other region, which enables the replica key.
  *
  * If the request fails after step 1, the regions complete it in their next exchange
- * (api/peer/key_syncer.h). */
+ * (jobs/key_syncer.h). */
 #include "api/access/authorize.h"
 #include "api/kms/op_kms_regions.h"
 

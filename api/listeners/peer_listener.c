@@ -6,7 +6,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
-#include "api/peer/key_copy_sender.h"
+#include "api/peer/key_changes.h"
 #include "api/peer/key_use_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"

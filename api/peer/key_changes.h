@@ -6,6 +6,9 @@
 #include "api/request.h"
 #include "storage/kms_regions.h"
 
+/* The other members of failover groups receive copies of the policies of keys at this path. */
+#define KEY_COPIES_PATH "/v1/keys/copies"
+
 struct key_change {
     const char *account;
     const Redoubt__Key *was;   /* the stored record */

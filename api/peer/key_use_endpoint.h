@@ -1,4 +1,4 @@
-/* The peer listener's endpoints for the uses of access keys (api/peer/key_use_recorder.h). */
+/* The peer listener's endpoints for the uses of access keys (jobs/key_use_recorder.h). */
 #ifndef API_PEER_KEY_USE_ENDPOINT_H
 #define API_PEER_KEY_USE_ENDPOINT_H
 

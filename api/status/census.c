@@ -3,17 +3,15 @@
 #include "api/access/lockout.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/status/history.h"
-#include "api/status/link_probes.h"
 #include "api/status/replication_report.h"
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/shifted_world.h"
-#include "base/ticker.h"
 #include "storage/groups/group_role.h"
 #include "storage/rotation.h"
 
-#include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,11 +22,10 @@ enum {
     ROUND_REST = 200,     /* pause for 200 times a scan's duration, to use 0.5% of a core */
     CHEAP_MS = 100,       /* after a scan faster than this, a refresh may start at once */
     REFRESH_REST = 20,    /* after a slower scan, a refresh waits 20 times its duration */
-    /* The results expire if no tick begins for STALE_MS plus STALE_SCANS times the duration of the
-     * last scan, because the census thread is then probably stuck. */
+    /* The results expire if the job begins no turn for STALE_MS plus STALE_SCANS times the duration
+     * of the last scan, because the job is then probably stuck. */
     STALE_MS = 15 * 1000,
     STALE_SCANS = 10,
-    POLL_MS = 5,
     SAMPLE_MS = 10 * 1000,
     SAMPLES = 15 * 60 * 1000 / SAMPLE_MS + 2,
 };
@@ -40,17 +37,11 @@ struct sample {
 
 struct census {
     const struct service *service;
-    struct ticker ticker;
-    uint64_t round_at_ms; /* monotonic time of the next scan; private to the census thread */
-    uint64_t observed_ms; /* monotonic time of the last call of `observe`; also private */
-    uint64_t cost_ms;     /* the duration of the last scan; also private */
     struct history_ring *history;
-    struct link_probes *probes;
 
     pthread_mutex_t lock; /* protects the members below */
     struct census_result result;
-    uint64_t requested, served; /* the last ticket issued by census_refresh, and the last served */
-    uint64_t expires_ms;        /* monotonic; `result` is not believed after this time */
+    uint64_t expires_ms; /* monotonic; `result` is not believed after this time */
     uint64_t refresh_from_ms;
     uint64_t poll_from_ms;          /* like refresh_from_ms, for callers that poll */
     struct sample samples[SAMPLES]; /* a ring buffer */
@@ -58,13 +49,12 @@ struct census {
 };
 
 struct question {
-    struct peer_call *call; /* owned; NULL if the peer was not queried */
-    atomic_bool is_pending;
     uint64_t unheard; /* promotions that the peer has not been notified of yet */
     uint64_t known;   /* duplicate primaries that the previous scan found */
 };
 
 struct round {
+    struct job *job;
     struct census *census;
     struct census_result result;
     struct question questions[LIMIT_PEERS]; /* in the order of result.peers */
@@ -89,10 +79,6 @@ static void unlock(struct census *census) {
 
 static uint64_t now_ms(const struct census *census) {
     return world_mono_ms(census->service->world);
-}
-
-static bool is_stopping(struct census *census) {
-    return atomic_load(&census->ticker.is_stopping);
 }
 
 /* --- recent increases of counters --- */
@@ -140,7 +126,7 @@ uint64_t census_increase(struct census *census, enum census_counter counter, uns
     return (uint64_t)(counter_value(counter) - before);
 }
 
-/* --- the history and the probes --- */
+/* --- the history --- */
 
 /* Returns the highest lag of any replica or failover group that this region feeds. */
 static int64_t highest_lag_ms(const struct service *service) {
@@ -168,34 +154,28 @@ static int64_t highest_lag_ms(const struct service *service) {
     return highest;
 }
 
-/* Does the work that is due every second. A long round calls this too, so that it leaves no gap. */
-static void observe(struct census *census) {
+/* The turns follow the wall clock, so that all nodes close a slot of the history together. */
+void census_samples_job(struct job *job, void *arg) {
+    struct census *census = arg;
     const struct service *service = census->service;
-    const int64_t real_ms = world_real_ms(service->world);
 
-    if (history_ring_is_due(census->history, real_ms)) {
-        struct history_counts totals;
-        history_counts_read(&totals);
-        history_ring_close_slot(census->history, real_ms, &totals);
-    }
-    if (now_ms(census) < census->observed_ms + TICK_MS / 2) {
-        return;
-    }
-    const bool is_leader = node_is_current_leader(service->node);
-    census->observed_ms = now_ms(census);
-    take_sample(census);
-    link_probes_tick(census->probes, is_leader);
-    if (is_leader) {
-        history_ring_note_lag(census->history, highest_lag_ms(service));
-    }
+    do {
+        const int64_t real_ms = world_real_ms(service->world);
+
+        if (history_ring_is_due(census->history, real_ms)) {
+            struct history_counts totals;
+            history_counts_read(&totals);
+            history_ring_close_slot(census->history, real_ms, &totals);
+        }
+        take_sample(census);
+        if (node_is_current_leader(service->node)) {
+            history_ring_note_lag(census->history, highest_lag_ms(service));
+        }
+    } while (job_sleep(job, TICK_MS - (uint64_t)world_real_ms(service->world) % TICK_MS));
 }
 
 struct history_ring *census_history(struct census *census) {
     return census->history;
-}
-
-struct link_probes *census_probes(struct census *census) {
-    return census->probes;
 }
 
 /* --- the scan --- */
@@ -291,32 +271,21 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
     return ++round->n_in_turn < PRIMARIES_TURN && round->code == OK;
 }
 
-/* Scans the secrets in chunks of PRIMARIES_TURN. Each chunk uses a new view, because an open view
- * prevents the storage engine from deleting obsolete table files. */
-static enum errc scan(struct round *round) {
-    enum errc code = OK;
+static enum errc scan_page(void *arg, struct view *view, bool *ret_has_more) {
+    struct round *round = arg;
+    const struct name_place after = round->last;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    enum errc code = view_groups(view, &groups);
 
-    do {
-        const struct name_place after = round->last;
-        AUTO(groups_release) Redoubt__Groups *groups = NULL;
-        struct view *view = view_new(round->census->service->engine);
-        if (view == NULL) {
-            return ERR_NO_MEMORY;
-        }
-        view_spare_cache(view);
-        round->view = view;
-        round->n_in_turn = 0;
-        code = view_groups(view, &groups);
-        round->groups = groups;
-        if (code == OK) {
-            code =
-                view_each_name(view, after.account[0] != '\0' ? &after : NULL, count_secret, round);
-        }
-        view_free(view);
-        observe(round->census);
-        code = code == OK ? round->code : code;
-        code = is_stopping(round->census) ? ERR_UNAVAILABLE : code;
-    } while (code == OK && round->n_in_turn == PRIMARIES_TURN);
+    view_spare_cache(view);
+    round->view = view;
+    round->groups = groups;
+    round->n_in_turn = 0;
+    if (code == OK) {
+        code = view_each_name(view, after.account[0] != '\0' ? &after : NULL, count_secret, round);
+    }
+    *ret_has_more = round->n_in_turn == PRIMARIES_TURN;
+    code = code == OK ? round->code : code;
     return code == OK && round->fingerprints.failed ? ERR_NO_MEMORY : code;
 }
 
@@ -402,34 +371,6 @@ static void assume_answer(struct round *round, size_t at) {
     }
 }
 
-/* Runs on the peer client's thread. */
-static void call_done(struct peer_call *call) {
-    struct question *question = call->arg;
-
-    atomic_store(&question->is_pending, false);
-}
-
-static void send_question(struct round *round, size_t at) {
-    struct question *question = &round->questions[at];
-    struct peer_call *call = peer_call_new();
-
-    if (call == NULL) {
-        return;
-    }
-    call->region = round->result.peers[at].region;
-    call->path = PRIMARIES_PATH;
-    call->content_type = "application/octet-stream";
-    call->done_cb = call_done;
-    call->arg = question;
-    buf_append(&call->body, round->fingerprints.data, round->fingerprints.len);
-    atomic_store(&question->is_pending, true);
-    if (call->body.failed || peer_client_call(round->census->service->peers, call) != OK) {
-        peer_call_free(call);
-    } else {
-        question->call = call;
-    }
-}
-
 static void log_duplicates(const struct census_peer *peer, const struct buf *answer) {
     const size_t len = answer->len - PRIMARIES_COUNTS;
     char names[PRIMARIES_NAMES];
@@ -440,8 +381,7 @@ static void log_duplicates(const struct census_peer *peer, const struct buf *ans
              F_STR("secrets", names));
 }
 
-static bool take_answer(struct round *round, size_t at) {
-    const struct peer_call *call = round->questions[at].call;
+static bool take_answer(struct round *round, size_t at, const struct peer_call *call) {
     struct census_peer *peer = &round->result.peers[at];
     const bool is_answered = call != NULL && call->code == OK && call->status == 200 &&
                              call->response.len >= PRIMARIES_COUNTS &&
@@ -464,38 +404,31 @@ static bool take_answer(struct round *round, size_t at) {
     return is_answered;
 }
 
-static void wait_for_answer(struct round *round, struct question *question) {
-    bool is_cancelled = false;
-
-    while (question->call != NULL && atomic_load(&question->is_pending)) {
-        if (!is_cancelled && is_stopping(round->census)) {
-            peer_client_cancel(round->census->service->peers, question->call);
-            is_cancelled = true;
-        }
-        observe(round->census);
-        (void)poll(NULL, 0, POLL_MS);
-    }
-}
-
 /* Queries the peers one at a time, so that only one copy of the request body is in memory. */
 static void ask_peers(struct round *round) {
     struct census *census = round->census;
 
     qsort(round->fingerprints.data, round->fingerprints.len / sizeof(uint64_t), sizeof(uint64_t),
           primary_fingerprint_order);
-    for (size_t i = 0; i < round->result.n_peers && !is_stopping(census); i++) {
+    for (size_t i = 0; i < round->result.n_peers && job_may_continue(round->job); i++) {
         const uint64_t began_ms = now_ms(census);
-        send_question(round, i);
-        wait_for_answer(round, &round->questions[i]);
-        if (take_answer(round, i)) {
+        struct peer_call *call =
+            peer_call_to(round->result.peers[i].region, PRIMARIES_PATH, "application/octet-stream");
+
+        if (call != NULL) {
+            buf_append(&call->body, round->fingerprints.data, round->fingerprints.len);
+        }
+        const bool is_called = call != NULL && !call->body.failed && job_call(round->job, &call, 1);
+
+        if (take_answer(round, i, is_called ? call : NULL)) {
             round->cost_ms += now_ms(census) - began_ms;
         }
-        peer_call_free(round->questions[i].call);
+        peer_call_free(call);
         publish(census, &round->result);
     }
 }
 
-/* --- the thread --- */
+/* --- the job --- */
 
 static enum errc run_round(struct round *round) {
     struct census *census = round->census;
@@ -507,7 +440,7 @@ static enum errc run_round(struct round *round) {
     if (service->regions != NULL) {
         peer_regions_each(service->regions, add_peer, &round->result);
     }
-    code = code == OK ? scan(round) : code;
+    code = code == OK ? job_scan(round->job, 0, scan_page, round) : code;
     code = code == OK ? group_conflicts_count(service->engine, &round->result.conflicts) : code;
     round->cost_ms = now_ms(census) - began_ms;
     if (code != OK) {
@@ -527,12 +460,13 @@ static enum errc run_round(struct round *round) {
 }
 
 /* Scans the secrets and queries the peers. Returns the time spent, in milliseconds. */
-static uint64_t count_all(struct census *census) {
+static uint64_t count_all(struct census *census, struct job *job) {
     struct round *round = calloc(1, sizeof(*round));
     enum errc code = ERR_NO_MEMORY;
     uint64_t cost_ms = 0;
 
     if (round != NULL) {
+        round->job = job;
         round->census = census;
         round->lockouts.region = census->service->region;
         round->lockouts.principals.credentials = census->service->credentials;
@@ -543,53 +477,49 @@ static uint64_t count_all(struct census *census) {
         lockout_checker_fini(&round->lockouts);
         free(round);
     }
-    if (code != OK && !is_stopping(census)) {
+    if (code != OK && job_may_continue(job)) {
         LOG_WARN("census.failed", F_STR("error", errc_sentence(code)));
         forget(census);
     }
     return cost_ms;
 }
 
-static uint64_t tick(void *arg) {
-    struct census *census = arg;
-    uint64_t refresh_from_ms, poll_from_ms;
-    uint64_t ticket;
-    bool is_requested;
-
-    observe(census);
-    lock(census);
-    census->expires_ms = now_ms(census) + STALE_MS + STALE_SCANS * census->cost_ms;
-    ticket = census->requested;
-    is_requested = census->served < ticket;
-    refresh_from_ms = census->refresh_from_ms;
-    poll_from_ms = census->poll_from_ms;
-    unlock(census);
-    if (!node_is_current_leader(census->service->node)) {
-        forget(census);
-        census->round_at_ms = refresh_from_ms = poll_from_ms = 0;
-    } else if (is_requested || now_ms(census) >= census->round_at_ms) {
-        const uint64_t former_ms = census->cost_ms;
-        const uint64_t cost_ms = census->cost_ms = count_all(census);
-        /* The pause before the next scan is based on the faster of the last two scans. Otherwise
-         * one delay, such as a peer's late answer, would leave the metrics outdated for minutes. */
-        const uint64_t rest_ms = (cost_ms < former_ms ? cost_ms : former_ms) * ROUND_REST;
-        census->round_at_ms = now_ms(census) + (rest_ms > ROUND_MS ? rest_ms : ROUND_MS);
-        refresh_from_ms = cost_ms < CHEAP_MS ? 0 : now_ms(census) + cost_ms * REFRESH_REST;
-        poll_from_ms = now_ms(census) + rest_ms;
-    }
+static void set_times(struct census *census, uint64_t refresh_from_ms, uint64_t poll_from_ms) {
     lock(census);
     census->refresh_from_ms = refresh_from_ms;
     census->poll_from_ms = poll_from_ms;
-    /* After a slow scan, also mark as served the refresh requests that arrived during the scan. */
-    census->served = refresh_from_ms != 0 && census->requested > ticket && is_requested
-                         ? census->requested
-                         : ticket;
     unlock(census);
-    /* Ticks follow the wall clock, so that all nodes close a slot of the history together. */
-    return TICK_MS - (uint64_t)world_real_ms(census->service->world) % TICK_MS;
 }
 
-struct census *census_start(const struct service *service) {
+void census_job(struct job *job, void *arg) {
+    struct census *census = arg;
+    uint64_t round_at_ms = 0, refresh_from_ms = 0, cost_ms = 0;
+
+    do {
+        lock(census);
+        census->expires_ms = now_ms(census) + STALE_MS + STALE_SCANS * cost_ms;
+        unlock(census);
+        /* A request that has arrived during a slow scan gets the result of that scan. */
+        if (now_ms(census) >= round_at_ms ||
+            (job_is_hurried(job) && now_ms(census) >= refresh_from_ms)) {
+            const uint64_t former_ms = cost_ms;
+
+            cost_ms = count_all(census, job);
+            /* The pause is based on the faster of the last two scans. Otherwise one delay, such as
+             * a peer's late answer, would leave the metrics outdated for minutes. */
+            const uint64_t rest_ms = (cost_ms < former_ms ? cost_ms : former_ms) * ROUND_REST;
+
+            round_at_ms = now_ms(census) + (rest_ms > ROUND_MS ? rest_ms : ROUND_MS);
+            refresh_from_ms = cost_ms < CHEAP_MS ? 0 : now_ms(census) + cost_ms * REFRESH_REST;
+            set_times(census, refresh_from_ms, now_ms(census) + rest_ms);
+        }
+        job_caught_up(job);
+    } while (job_sleep(job, TICK_MS));
+    forget(census);
+    set_times(census, 0, 0);
+}
+
+struct census *census_new(const struct service *service) {
     struct census *census = calloc(1, sizeof(*census));
     struct history_counts totals;
 
@@ -599,27 +529,16 @@ struct census *census_start(const struct service *service) {
     history_counts_read(&totals);
     census->service = service;
     census->history = history_ring_new(world_real_ms(service->world), &totals);
-    census->probes = link_probes_new(service);
     CHECK(pthread_mutex_init(&census->lock, NULL) == 0);
-    if (census->history == NULL || census->probes == NULL) {
+    if (census->history == NULL) {
         census_free(census);
         return NULL;
     }
-    ticker_start(&census->ticker, "census", 0, tick, census);
     return census;
-}
-
-void census_stop(struct census *census) {
-    if (census != NULL) {
-        ticker_join(&census->ticker);
-    }
 }
 
 void census_free(struct census *census) {
     if (census != NULL) {
-        ticker_join(&census->ticker);
-        forget(census);
-        link_probes_free(census->probes);
         history_ring_free(census->history);
         CHECK(pthread_mutex_destroy(&census->lock) == 0);
         free(census);
@@ -627,24 +546,12 @@ void census_free(struct census *census) {
 }
 
 uint64_t census_refresh(struct census *census, bool is_polling) {
-    uint64_t ticket = 0;
-
     lock(census);
-    if (now_ms(census) >= (is_polling ? census->poll_from_ms : census->refresh_from_ms)) {
-        ticket = ++census->requested;
-    }
-    unlock(census);
-    ticker_wake(&census->ticker);
-    return ticket;
-}
+    const bool may_scan =
+        now_ms(census) >= (is_polling ? census->poll_from_ms : census->refresh_from_ms);
 
-bool census_is_done(struct census *census, uint64_t ticket) {
-    bool is_done;
-
-    lock(census);
-    is_done = census->served >= ticket;
     unlock(census);
-    return is_done;
+    return may_scan ? scheduler_hurry(census->service->scheduler, JOB_CENSUS) : 0;
 }
 
 void census_read(struct census *census, struct census_result *ret) {

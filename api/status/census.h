@@ -5,8 +5,7 @@
  * that were promoted in this region are writable in the peer too (primaries_endpoint.h). The pause
  * between rounds is proportional to their duration, so a large region gets older results rather
  * than a higher load. Every node samples the counters, and keeps their history (history.h).
- * The thread also drives the probes of the peers (link_probes.h). Any thread may call the
- * functions. */
+ * Any thread may call the functions. */
 #ifndef API_STATUS_CENSUS_H
 #define API_STATUS_CENSUS_H
 
@@ -18,7 +17,6 @@ enum { CENSUS_WHY = 160, CENSUS_NAMES = 256 };
 
 struct census;
 struct history_ring;
-struct link_probes;
 
 struct census_peer {
     char region[LIMIT_REGION_NAME + 1];
@@ -58,27 +56,24 @@ enum census_counter {
     CENSUS_COUNTERS = CENSUS_SINK_FAILURES + 3,
 };
 
-/* Starts the thread. Borrows the service, whose node must run until census_stop, and whose peer
- * client must run until census_free. The caller owns the result, which is NULL without memory. */
-struct census *census_start(const struct service *service);
-/* Waits for the thread to end. Requests can still use the census. Accepts NULL. */
-void census_stop(struct census *census);
-/* Stops the census and cancels its probes. No request may be running. Accepts NULL. */
+/* Borrows the service. The caller owns the result, which is NULL if memory runs out. */
+struct census *census_new(const struct service *service);
+/* No job or request may be running. Accepts NULL. */
 void census_free(struct census *census);
+
+/* The jobs CENSUS and SAMPLES. Their argument is the census. */
+job_fn census_job, census_samples_job;
 
 /* Requests a new scan of the secrets, unless the last scan was too slow to repeat so soon. Callers
  * that poll get scans only within the processor share of the regular rounds. Returns a ticket for
- * census_is_done. */
+ * scheduler_has_served. */
 uint64_t census_refresh(struct census *census, bool is_polling);
-/* True when the request with this ticket has been served or declined. */
-bool census_is_done(struct census *census, uint64_t ticket);
 void census_read(struct census *census, struct census_result *ret);
 
 /* Returns how much the counter has risen in about the last `minutes`, which is at most 15. */
 uint64_t census_increase(struct census *census, enum census_counter counter, unsigned minutes);
 
-/* The results live as long as the census. */
+/* The result lives as long as the census. */
 struct history_ring *census_history(struct census *census);
-struct link_probes *census_probes(struct census *census);
 
 #endif

@@ -89,7 +89,7 @@ enum errc overview_node_samples_read(const struct service *service, int64_t hist
     if (census == NULL) {
         return OK;
     }
-    const enum errc code = link_probes_read(census_probes(census), &ret->probes, &ret->n_probes);
+    const enum errc code = link_probes_read(service, &ret->probes, &ret->n_probes);
     return code == OK && history_seconds > 0
                ? history_ring_read(census_history(census), history_until_ms, history_seconds,
                                    &ret->history)
@@ -97,10 +97,9 @@ enum errc overview_node_samples_read(const struct service *service, int64_t hist
 }
 
 void overview_note_probe(const struct service *service, const char *region, bool is_retry) {
-    struct census *census = census_of(service);
-
-    if (census != NULL) {
-        link_probes_note_arrival(census_probes(census), region, is_retry);
+    if (service->regions != NULL) {
+        peer_regions_note_arrival(service->regions, region, world_mono_ms(service->world),
+                                  is_retry);
     }
 }
 
@@ -116,10 +115,7 @@ void overview_refresh_begin(const struct service *service, bool is_polling,
     for (unsigned i = 0; i < LIMIT_PEERS; i++) {
         ret->comparisons[i] = metric_total_at(METRIC_COMPARE_ROUNDS, i);
     }
-    ship_board_request_comparison(service->board);
-    if (service->peers != NULL) {
-        peer_client_wake(service->peers);
-    }
+    (void)scheduler_hurry(service->scheduler, JOB_COMPARISONS);
 }
 
 /* Returns true while `refresh` must wait for a peer's replicas to be compared with their primaries.
@@ -146,7 +142,7 @@ bool overview_refresh_is_over(const struct service *service,
     if (census == NULL || world_mono_ms(service->world) >= refresh->until_ms) {
         return true;
     }
-    if (!link_probes_refresh(census_probes(census), refresh->began_ms)) {
+    if (!link_probes_refresh(service, refresh->began_ms)) {
         return false;
     }
     for (unsigned i = 0; i < LIMIT_PEERS; i++) {
@@ -155,7 +151,7 @@ bool overview_refresh_is_over(const struct service *service,
         }
     }
     /* Also wait until overdue rotations are counted. A new leader does that within a second. */
-    return census_is_done(census, refresh->ticket) &&
+    return scheduler_has_served(service->scheduler, JOB_CENSUS, refresh->ticket) &&
            (metric_now(METRIC_ROTATIONS_OVERDUE, -1) >= 0 || keyring_is_sealed(service->keyring));
 }
 

@@ -261,14 +261,13 @@ enum errc telemetry_open(struct telemetry *telemetry, struct err *err) {
         return err_set(err, code, "too many metrics collectors are registered");
     }
     telemetry->is_open = true;
-    telemetry->census = census_start(telemetry->service);
+    telemetry->census = census_new(telemetry->service);
     return telemetry->census != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 }
 
 void telemetry_close(struct telemetry *telemetry) {
     if (telemetry->is_open) {
         metrics_unregister_collector(collect, telemetry);
-        census_stop(telemetry->census);
         telemetry->is_open = false;
     }
 }

@@ -32,8 +32,9 @@ MAY_USE = {
     "rotation": ["base", "crypto", "model", "storage", "net", "state", "cluster"],
     "backup": ["base", "crypto", "model", "storage", "net", "state", "cluster"],
     "api": ["base", "crypto", "model", "storage", "net", "state", "cluster", "replication", "audit", "rotation", "backup"],
+    "jobs": ["base", "crypto", "model", "storage", "net", "state", "cluster", "replication", "audit", "rotation", "api"],
     "transfer": ["base", "crypto", "model", "storage", "net", "state", "cluster", "replication", "api"],
-    "server": ["base", "crypto", "model", "storage", "net", "state", "cluster", "replication", "audit", "rotation", "backup", "api", "transfer"],
+    "server": ["base", "crypto", "model", "storage", "net", "state", "cluster", "replication", "audit", "rotation", "backup", "api", "jobs", "transfer"],
 }
 # And within one: each of these may use those before it.
 LAYERS = {
@@ -41,7 +42,7 @@ LAYERS = {
     "storage": ["storage/engine", "storage", "storage/checkpoint"],
     "net": ["net", "net/aws"],
     "state": ["state/commands", "state"],
-    "cluster": ["cluster", "cluster/raft/core", "cluster/raft/transport", "cluster/raft", "cluster/root_key"],
+    "cluster": ["cluster", "cluster/raft/core", "cluster/raft/transport", "cluster/raft", "cluster/scheduler", "cluster/root_key"],
     "rotation": ["rotation/database", "rotation"],
     "backup": ["backup/target", "backup", "backup/manager"],
     "api": ["api/http", "api/protocol", "api/operations", "api/access", "api/iam", "api/iam/apply", "api/restore", "api/sts", "api/signin", "api/rolesanywhere", "api/kms", "api/secretsmanager", "api/ssm",

@@ -10,7 +10,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 def idle():
     """Metrics that no source names."""
     table = (ROOT / "base" / "metrics.def").read_text()
-    sources = "".join(path.read_text() for folder in ("storage", "net", "state", "cluster", "replication", "rotation", "backup", "audit", "api", "transfer", "server") for path in (ROOT / folder).rglob("*.c"))
+    sources = "".join(path.read_text() for folder in ("storage", "net", "state", "cluster", "replication", "rotation", "backup", "audit", "api", "jobs", "transfer", "server") for path in (ROOT / folder).rglob("*.c"))
     used = set(re.findall(r"\bMETRIC_(\w+)", sources))
     return [symbol for symbol in re.findall(r"^X\(\w+, (\w+),", table, re.M) if symbol not in used]
 

@@ -1,13 +1,13 @@
 # The simulation of the world: regions that replicate to each other. Label `sim`. Without arguments a fixed list of seeds runs, and a few
 # that begin at fresh_seed().
-file(GLOB SIM_WORLD_SOURCES CONFIGURE_DEPENDS *.c)
+file(GLOB SIM_WORLD_SOURCES CONFIGURE_DEPENDS *.c ../sim_kit/fibers.c)
 add_library(sim_world_objects OBJECT ${SIM_WORLD_SOURCES})
 target_compile_options(sim_world_objects PRIVATE ${REDOUBT_WARNINGS})
 target_include_directories(sim_world_objects PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(sim_world_objects PUBLIC sim_kit replication transfer)
 # What the shipper takes for its node and its peer client is sim_server.c's.
 target_link_options(sim_world_objects INTERFACE
-                    -Wl,--wrap=node_is_leader,--wrap=node_status,--wrap=node_propose,--wrap=node_ask,--wrap=node_read_barrier
+                    -Wl,--wrap=node_is_leader,--wrap=node_is_current_leader,--wrap=node_status,--wrap=node_propose,--wrap=node_ask,--wrap=node_read_barrier
                     -Wl,--wrap=peer_client_call,--wrap=peer_client_wake,--wrap=peer_client_knows
                     -Wl,--wrap=peer_client_is_paused,--wrap=peer_client_set_ticker,--wrap=peer_client_give_back
                     -Wl,--wrap=cloud_look,--wrap=service_pace_sleep)

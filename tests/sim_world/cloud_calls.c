@@ -434,7 +434,7 @@ void cloud_peer_open(struct sim_server *server) {
                                                            .regions = region->peers,
                                                            .world = &server->cloud_clock,
                                                            .shipper = server->shipper};
-    threads_belong_to(server);
+    fibers_choose(&server->threads.cloud);
     server->cloud =
         cloud_region_new(&server->cloud_options, region_names[CLOUD_REGION], cloud_side_address());
     CHECK(server->cloud != NULL);
@@ -442,14 +442,12 @@ void cloud_peer_open(struct sim_server *server) {
 
 void cloud_peer_close(struct sim_server *server) {
     if (server->cloud != NULL) {
-        threads_belong_to(server);
         cloud_region_free(server->cloud);
         server->cloud = NULL;
     }
 }
 
 void cloud_peer_call(struct sim_server *server, struct peer_call *call) {
-    threads_belong_to(server);
     cloud_region_take(server->cloud, call);
 }
 

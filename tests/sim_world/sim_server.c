@@ -1,6 +1,7 @@
 #include "sim_server.h"
 
 #include "cloud_calls.h"
+#include "replication/watermarks.h"
 #include "threads.h"
 #include "world.h"
 
@@ -48,6 +49,7 @@ struct world sim_server_clock(struct sim_server *server) {
 /* ---- what the code under test takes for cluster/raft/node and net/peer_client ---- */
 
 bool __wrap_node_is_leader(const struct node *node);
+bool __wrap_node_is_current_leader(const struct node *node);
 void __wrap_node_status(const struct node *node, struct node_status *ret);
 enum errc __wrap_node_propose(struct node *node, struct proposal *proposal);
 enum errc __wrap_node_read_barrier(const struct node *node);
@@ -63,6 +65,14 @@ bool __wrap_node_is_leader(const struct node *node) {
     return node->life->core != NULL && core_role(node->life->core) == CORE_LEADER;
 }
 
+bool __wrap_node_is_current_leader(const struct node *node) {
+    return node->life->core != NULL && core_is_current_leader(node->life->core);
+}
+
+static bool is_closed(const struct node *node) {
+    return node->region->servers[node->life->id].shipper == NULL;
+}
+
 /* Only a question tells. */
 enum errc __wrap_node_read_barrier(const struct node *node) {
     return ERR_UNAVAILABLE;
@@ -74,6 +84,9 @@ enum errc __wrap_node_ask(struct node *node, struct ticket *ticket) {
     uint64_t id = ++region->world->next_id;
 
     CHECK(ticket->kind == TICKET_READ);
+    if (is_closed(node)) {
+        return ERR_UNAVAILABLE;
+    }
     if (questions->n == questions->room) {
         questions->room = questions->room == 0 ? 8 : 2 * questions->room;
         questions->items =
@@ -115,6 +128,9 @@ void __wrap_node_status(const struct node *node, struct node_status *ret) {
 }
 
 enum errc __wrap_node_propose(struct node *node, struct proposal *proposal) {
+    if (is_closed(node)) {
+        return ERR_UNAVAILABLE;
+    }
     if (!node->region->group.is_calm && dice_chance(&node->region->group.dice, BUSY_PER_MILLE)) {
         return ERR_BUSY;
     }
@@ -241,6 +257,23 @@ void proposal_end(struct region *region, uint64_t id, enum errc code, const Redo
 
 /* ---- a life ---- */
 
+static void start_jobs(struct sim_server *server, const struct shipper_options *options) {
+    const struct job_host host = {.region = options->region,
+                                  .world = options->world,
+                                  .engine = options->engine,
+                                  .node = &server->node,
+                                  .keyring = options->keyring,
+                                  .peers = options->client,
+                                  .regions = options->regions};
+    const struct job_binding bindings[JOB_KINDS] = {
+        [JOB_COMPARISONS] = {anti_entropy_job, &server->comparisons},
+        [JOB_WATERMARKS] = {watermarks_job, NULL}};
+
+    server->comparisons = (struct anti_entropy_options){server->shipper, COMPARE_EVERY_MS};
+    fibers_choose(&server->threads.jobs);
+    scheduler_start(server->scheduler, &host, bindings);
+}
+
 void sim_server_open(struct region *region, struct sim_node *node) {
     struct sim_server *server = &region->servers[node->id];
     struct shipper_options options = {.region = region->group.name,
@@ -250,7 +283,7 @@ void sim_server_open(struct region *region, struct sim_node *node) {
                                       .client = &server->client,
                                       .world = &server->clock,
                                       .regions = region->peers,
-                                      .compare_interval_ms = COMPARE_EVERY_MS};
+                                      .scheduler = scheduler_new()};
 
     server->node = (struct node){region, node};
     server->node_pointer = &server->node;
@@ -259,6 +292,9 @@ void sim_server_open(struct region *region, struct sim_node *node) {
     server->shipper = shipper_new(&options);
     CHECK(server->shipper != NULL);
     tick_at(&server->client, region->world->now_us + TICK_US);
+    server->scheduler = options.scheduler;
+    threads_open(server);
+    start_jobs(server, &options);
     cloud_peer_open(server);
 }
 
@@ -278,6 +314,8 @@ void sim_server_close(struct region *region, struct sim_node *node) {
     struct shipper *shipper = server->shipper;
 
     server->shipper = NULL;
+    scheduler_stop(server->scheduler);
+    threads_close(server);
     for (size_t i = region->proposals.n; i-- > 0;) {
         if (region->proposals.items[i].node == node->id) {
             proposal_end(region, region->proposals.items[i].id, ERR_OUTCOME_UNKNOWN, NULL, 0);
@@ -290,8 +328,11 @@ void sim_server_close(struct region *region, struct sim_node *node) {
     }
     cloud_peer_close(server);
     end_calls(&server->client);
+    scheduler_join(server->scheduler);
     server->client.tick(server->client.arg, NULL);
     shipper_free(shipper);
+    scheduler_free(server->scheduler);
+    server->scheduler = NULL;
 }
 
 /* ---- events ---- */

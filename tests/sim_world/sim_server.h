@@ -7,7 +7,9 @@
 #include "base/world.h"
 #include "cluster/raft/node.h"
 #include "net/peer_client.h"
+#include "replication/anti_entropy.h"
 #include "replication/shipper.h"
+#include "threads.h"
 #include "transfer/region/cloud_regions.h"
 
 #include <stdbool.h>
@@ -48,11 +50,13 @@ struct sim_server {
     struct peer_client client;
     struct world clock;      /* the node's, and the seed's randomness */
     struct shipper *shipper; /* NULL: closed */
+    struct scheduler *scheduler;
+    struct anti_entropy_options comparisons;
     /* The peer that is AWS's service (cloud_calls.h). */
     struct cloud_region *cloud; /* NULL: there is none */
     struct cloud_regions_options cloud_options;
     struct world cloud_clock;
-    struct sim_thread *threads; /* owned (threads.h) */
+    struct sim_threads threads;
 };
 
 /* Proposals that a node has. */

@@ -1,27 +1,29 @@
-/* Threads of the product that wait for others, as they are here: each has a stack of its own, and
- * runs until it waits for something, on virtual time. Between two waits nothing else happens.
- *
- * This takes the place of base/ticker.h and of node_decide. What such a thread waits for has a
- * number; whoever has it wakes the thread. One real thread. */
+/* Runs the threads of a simulated server (tests/sim_kit/fibers.h) from the queue of events. */
 #ifndef TESTS_SIM_WORLD_THREADS_H
 #define TESTS_SIM_WORLD_THREADS_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "tests/sim_kit/fibers.h"
 
 struct sim_server;
-struct sim_thread;
 
-/* Tickers rest a part of what they ask for: a run is short. */
+/* The threads for AWS's service sleep for this part of the time, because a run is short. */
 enum { REST_PART = 8 };
 
-/* Tickers that start from now on are threads of this server's process. */
-void threads_belong_to(struct sim_server *server);
+struct sim_threads {
+    struct fibers jobs, cloud;
+    uint64_t turn_us; /* the time of the next turn */
+    uint64_t turn_number;
+    struct numbered_wait *waits;
+};
 
-/* NULL: no such thread runs, but the simulation itself. */
+/* Schedules the first turn. */
+void threads_open(struct sim_server *server);
+/* Ends every thread_wait. */
+void threads_close(struct sim_server *server);
+
+/* Returns the server of the running thread, or NULL if the simulation itself is running. */
 struct sim_server *thread_server(void);
-/* The running thread waits until thread_wake has this number. False: its process is ending, and
- * nobody will. */
+/* Waits until thread_wake has this number. Returns false if the process is ending. */
 bool thread_wait(uint64_t number);
 /* In so many microseconds, if the node still lives then. */
 void thread_wake(struct sim_server *server, uint64_t number, uint64_t after_us);

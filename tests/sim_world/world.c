@@ -416,6 +416,7 @@ void host_readable(struct sim_group *group, struct sim_node *node, uint64_t atte
 
 void host_leads(struct sim_group *group, struct sim_node *node, uint64_t term) {
     shipper_dirty(region_of(group)->servers[node->id].shipper, NULL);
+    scheduler_review(region_of(group)->servers[node->id].scheduler);
 }
 
 void host_apply(struct sim_group *group, struct sim_node *node, uint64_t index,

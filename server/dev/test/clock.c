@@ -1,4 +1,4 @@
-/* An advance moves from one due time to the next (server/due_times.h), and runs a round at each.
+/* An advance moves from one due time to the next (jobs/due_times.h), and runs a round at each.
  * A single jump would miss rotation windows, and would rotate once for several periods. */
 #include "server/dev/test/clock.h"
 

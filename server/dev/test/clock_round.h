@@ -1,5 +1,5 @@
 /* Makes the leaders of all running regions do the work that is due at the present time of the test
- * clock, and waits for them (server/due_work.h). These are steps of a control call. */
+ * clock, and waits for them (jobs/due_work.h). These are steps of a control call. */
 #ifndef SERVER_DEV_TEST_CLOCK_ROUND_H
 #define SERVER_DEV_TEST_CLOCK_ROUND_H
 

@@ -2,11 +2,22 @@
 #include "replication/backlog.h"
 #include "base/metrics.h" /* its table has a V too */
 
+#include "replication/ship_board.h"
 #include "tests/unit/state/commands/regions.h"
+#include "tests/unit/support/job_rig.h"
 
 /* --- in the place of the node and the clock --- */
 
 static bool leads;
+static uint64_t now_ms;
+
+bool node_is_current_leader(const struct node *node) {
+    return leads;
+}
+
+enum errc node_propose(struct node *node, struct proposal *proposal) {
+    return ERR_UNAVAILABLE;
+}
 
 bool node_is_leader(const struct node *node) {
     return leads;
@@ -17,7 +28,7 @@ static int64_t wall_ms(void *ctx) {
 }
 
 static uint64_t mono_ms(void *ctx) {
-    return 0;
+    return now_ms;
 }
 
 static const struct world world = {.wall_ms = wall_ms, .mono_ms = mono_ms};
@@ -38,15 +49,19 @@ static void expect_metric(const char *line, bool is_there) {
     buf_fini(&text);
 }
 
+static void count_again(void) {
+    now_ms += LIMIT_BACKLOG_MS;
+    (void)rig_run();
+}
+
 static void test_counts(void **state) {
     struct regions *r = *state;
     struct ship_board *board = ship_board_new();
-    const struct backlog_options options = {
-        .engine = r->east.engines[0], .board = board, .world = &world};
-    struct backlog *backlog = backlog_new(&options);
     struct ship_state seen;
 
-    assert_true(board != NULL && backlog != NULL);
+    assert_non_null(board);
+    rig.bindings[JOB_BACKLOG] = (struct job_binding){backlog_job, board};
+    rig_start((struct job_host){.engine = r->east.engines[0], .world = &world});
     metrics_label(METRIC_BY_REGION, 0, WEST);
     metrics_label(METRIC_BY_REGION, 1, SOUTH);
     create(&r->west, "WWWWWW", "west");
@@ -54,13 +69,13 @@ static void test_counts(void **state) {
     expect_ok(do_add(&r->east, &to_west));
 
     leads = false;
-    backlog_check(backlog);
+    count_again();
     ship_board_read(board, WEST, &seen);
     assert_int_equal(seen.counted_ms, 0);
     expect_metric("redoubt_replication_lag_seconds{", false);
 
     leads = true;
-    backlog_check(backlog);
+    count_again();
     ship_board_read(board, WEST, &seen);
     assert_int_equal(seen.counted_ms, KIT_NOW + 4000);
     assert_int_equal(seen.sum.waiting, 1);
@@ -70,7 +85,7 @@ static void test_counts(void **state) {
     expect_metric("redoubt_replication_waiting_entries{region=\"" WEST "\"} 1\n", true);
 
     assert_int_equal(exchange(&r->east, &r->west), V(NAME_TAKEN));
-    backlog_check(backlog);
+    count_again();
     ship_board_read(board, WEST, &seen);
     assert_int_equal(seen.sum.waiting, 0);
     assert_int_equal(seen.sum.failed, 1);
@@ -78,28 +93,11 @@ static void test_counts(void **state) {
     expect_metric("redoubt_replication_failed_links{region=\"" WEST "\"} 1\n", true);
 
     leads = false; /* another node's numbers count now */
-    backlog_check(backlog);
+    count_again();
     ship_board_read(board, WEST, &seen);
     assert_int_equal(seen.sum.failed, 0);
     expect_metric("redoubt_replication_failed_links{", false);
-    backlog_free(backlog);
-    ship_board_free(board);
-}
-
-static void test_the_thread_ends(void **state) {
-    struct regions *r = *state;
-    struct ship_board *board = ship_board_new();
-    const struct backlog_options options = {
-        .engine = r->east.engines[0], .board = board, .world = world_system()};
-    struct backlog *backlog = backlog_new(&options);
-    struct ship_state seen = {.counted_ms = 0};
-
-    leads = true;
-    backlog_start(backlog);
-    while (seen.counted_ms == 0) {
-        ship_board_read(board, WEST, &seen);
-    }
-    backlog_free(backlog);
+    rig_stop();
     ship_board_free(board);
 }
 
@@ -138,7 +136,6 @@ static void test_a_full_board(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_counts),
-        T(test_the_thread_ends),
         T(test_a_full_board),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

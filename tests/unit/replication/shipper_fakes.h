@@ -72,6 +72,10 @@ bool node_is_leader(const struct node *node) {
     return fake.is_leader;
 }
 
+bool node_is_current_leader(const struct node *node) {
+    return fake.is_leader;
+}
+
 void node_status(const struct node *node, struct node_status *ret) {
     ret->n_members = 0;
 }

@@ -1,7 +1,10 @@
 /* The shipper, turn by turn, against a node and a peer that the test plays: what is sent when, what
  * is tried again after which failure, and that nothing stays behind. The clock is the test's; the
  * state, the batches and the other region are real. */
+#include "replication/anti_entropy.h"
+#include "replication/watermarks.h"
 #include "tests/unit/replication/shipper_fakes.h"
+#include "tests/unit/support/job_rig.h"
 
 /* ---- The test's hand ---- */
 
@@ -15,10 +18,16 @@ static void shipper_begin(size_t n_told) {
                                             .client = (struct peer_client *)(void *)&client,
                                             .world = &fake_world,
                                             .regions = n_told > 0 ? peer_names(told, n_told) : NULL,
-                                            .compare_interval_ms = fake.compare_interval_ms};
+                                            .scheduler = rig.scheduler = scheduler_new()};
+    static struct anti_entropy_options comparisons;
 
     fake.shipper = shipper_new(&options);
     assert_non_null(fake.shipper);
+    comparisons = (struct anti_entropy_options){fake.shipper, fake.compare_interval_ms};
+    rig.bindings[JOB_COMPARISONS] = (struct job_binding){anti_entropy_job, &comparisons};
+    rig.bindings[JOB_WATERMARKS] = (struct job_binding){watermarks_job, NULL};
+    rig_start((struct job_host){EAST, &fake_world, options.engine, &the_node, options.keyring,
+                                options.client, options.regions, false});
 }
 
 static int setup(void **state) {
@@ -35,7 +44,9 @@ static unsigned tick(void) {
     unsigned wait_ms = 0;
 
     fake.tick(fake.tick_arg, &wait_ms);
-    return wait_ms;
+    const uint64_t jobs_ms = rig.host.regions != NULL ? rig_run() : BELL_FOREVER;
+
+    return jobs_ms < wait_ms ? (unsigned)jobs_ms : wait_ms;
 }
 
 enum reply { REPLY_TRULY, REPLY_UNREACHABLE, REPLY_REFUSED, REPLY_BUSY };
@@ -59,6 +70,7 @@ static void reply(enum reply how) {
             region_receive(&fake.west, EAST, call->body.data, call->body.len, &call->response), OK);
     }
     call->done_cb(call);
+    fake.is_woken = true;
 }
 
 /* Time goes on for `ms`; every call is answered like this. */
@@ -77,9 +89,11 @@ static void run(uint64_t ms, enum reply how) {
 }
 
 static void shipper_end(void) {
+    scheduler_stop(rig.scheduler);
     while (fake.n_calls > 0) {
         reply(REPLY_UNREACHABLE);
     }
+    rig_stop();
     fake.tick(fake.tick_arg, NULL);
     shipper_free(fake.shipper);
 }

@@ -1,8 +1,10 @@
 /* What a region that is told nothing but how it stands looks like to whoever asks here, on the
  * board. What is told is in shipper_turns.c. */
 #include "replication/watermarks.h"
+#include "replication/ship_board.h"
 #include "replication/wire.h"
 #include "storage/open.h"
+#include "tests/unit/support/job_rig.h"
 #include "tests/unit/support/peer_names.h"
 
 #include <setjmp.h>
@@ -23,13 +25,22 @@ static struct {
     struct peer_call *call; /* under way */
     struct engine *engine;
     struct ship_board *board;
-    struct watermarks *watermarks;
+    struct keyring *keyring;
+    bool is_deposed;
 } fake;
 
 /* ---- In the place of the node, the client and the clock ---- */
 
 enum errc node_read_barrier(const struct node *node) {
     return OK;
+}
+
+bool node_is_current_leader(const struct node *node) {
+    return !fake.is_deposed;
+}
+
+bool node_is_leader(const struct node *node) {
+    return !fake.is_deposed;
 }
 
 void node_status(const struct node *node, struct node_status *ret) {
@@ -71,15 +82,10 @@ static int64_t wall_ms(void *ctx) {
 
 static const struct world world = {.wall_ms = wall_ms, .mono_ms = mono_ms};
 
-static void wake(void *arg) {
-}
-
 /* ---- The tests ---- */
 
 static int setup(void **state) {
     static const char *const names[] = {WEST};
-    static struct shipper_options options;
-    static struct node *node;
     const struct engine_options store = {.path = "/tidings", .in_memory = true};
     struct err err;
 
@@ -87,18 +93,19 @@ static int setup(void **state) {
     fake.now_ms = 1000;
     assert_int_equal(engine_open(&store, &fake.engine, &err), OK);
     fake.board = ship_board_new();
-    options = (struct shipper_options){.region = "us-east-1",
-                                       .engine = fake.engine,
-                                       .node = &node,
-                                       .board = fake.board,
-                                       .world = &world,
-                                       .regions = peer_names(names, 1)};
-    fake.watermarks = watermarks_new(&options, wake, NULL);
-    return fake.board == NULL || fake.watermarks == NULL;
+    fake.keyring = keyring_new((const uint8_t[KEYRING_KEY]){1}, "us-east-1", world_system());
+    rig.bindings[JOB_WATERMARKS] = (struct job_binding){watermarks_job, fake.board};
+    rig_start((struct job_host){.region = "us-east-1",
+                                .world = &world,
+                                .engine = fake.engine,
+                                .keyring = fake.keyring,
+                                .regions = peer_names(names, 1)});
+    return fake.board == NULL;
 }
 
 static int teardown(void **state) {
-    watermarks_free(fake.watermarks);
+    rig_stop();
+    keyring_free(fake.keyring);
     ship_board_free(fake.board);
     engine_close(fake.engine);
     return 0;
@@ -107,18 +114,19 @@ static int teardown(void **state) {
 /* The region is told the next time, and answers like this; 0: it does not. */
 static void told(int status) {
     fake.now_ms += LIMIT_WATERMARKS_IDLE_MS;
-    (void)watermarks_tick(fake.watermarks, NULL, true);
+    (void)rig_run();
     assert_non_null(fake.call);
     fake.call->code = status != 0 ? OK : ERR_REGION_UNREACHABLE;
     fake.call->status = status;
     fake.call->done_cb(fake.call);
     fake.call = NULL;
-    (void)watermarks_tick(fake.watermarks, NULL, true);
+    (void)rig_run();
     if (fake.call != NULL) { /* it is back, and told at once what it has missed */
         fake.call->code = OK;
         fake.call->status = 200;
         fake.call->done_cb(fake.call);
         fake.call = NULL;
+        (void)rig_run();
     }
 }
 
@@ -146,7 +154,8 @@ static void test_a_region_that_is_gone(void **state) {
 static void test_it_ends_with_leadership(void **state) {
     told(0);
     expect_outage(OUTAGE_UNREACHABLE);
-    (void)watermarks_tick(fake.watermarks, NULL, false);
+    fake.is_deposed = true;
+    (void)rig_run();
     expect_outage(OUTAGE_NONE);
 }
 
@@ -164,7 +173,10 @@ static void test_what_the_shipper_says_stays(void **state) {
 /* The store of these tests has applied no command, so it cannot record the peer's confirmation. */
 static void test_a_new_region_asks_again_soon(void **state) {
     told(200);
-    assert_true(watermarks_tick(fake.watermarks, NULL, true) <= LIMIT_WATERMARKS_BUSY_MS);
+    fake.now_ms += LIMIT_WATERMARKS_BUSY_MS;
+    (void)rig_run();
+    assert_non_null(fake.call);
+    fake.call->done_cb(fake.call);
 }
 
 /* ---- Where the nodes are ---- */
@@ -202,7 +214,7 @@ static void test_many_long_addresses(void **state) {
     assert_int_equal(peer_addresses_check("us-east-1", out, &err), OK);
     told(0);
     fake.now_ms += LIMIT_WATERMARKS_IDLE_MS;
-    (void)watermarks_tick(fake.watermarks, NULL, true);
+    (void)rig_run();
     assert_non_null(fake.call);
     batch = redoubt__wire_batch__unpack(NULL, fake.call->body.len, fake.call->body.data);
     assert_non_null(batch);

@@ -38,6 +38,7 @@ static struct {
     struct machine m;
     pthread_mutex_t lock; /* of the machine and of what is told */
     struct runner *runner;
+    struct scheduler *scheduler;
     struct quotas quotas;
     _Atomic int64_t now_ms;
     _Atomic uint64_t mono_ms; /* of a paced runner */
@@ -92,6 +93,10 @@ enum errc node_propose(struct node *node, struct proposal *proposal) {
     }
     proposal->done_cb(proposal);
     return OK;
+}
+
+bool node_is_leader(const struct node *node) {
+    return false;
 }
 
 bool node_is_current_leader(const struct node *node) {
@@ -261,7 +266,8 @@ static inline void on_told(void *arg, const struct rotation_event *event) {
 
 static inline struct runner *new_runner_in(const struct world *world, unsigned parallel,
                                            unsigned paced_commits) {
-    const struct runner_options options = {.tools = {.engine = fake.m.engines[0],
+    const struct runner_options options = {.scheduler = fake.scheduler,
+                                           .tools = {.engine = fake.m.engines[0],
                                                      .node = &the_node,
                                                      .keyring = open_keyring(),
                                                      .world = world,
@@ -298,13 +304,15 @@ static inline int setup(void **state) {
     fake.quotas = quotas_default;
     fake.now_ms = KIT_NOW;
     fake.is_leader = true;
+    fake.scheduler = scheduler_new();
     fake.runner = new_runner(PARALLEL);
     return 0;
 }
 
 static inline int teardown(void **state) {
-    runner_stop(fake.runner);
+    scheduler_join(fake.scheduler);
     runner_free(fake.runner);
+    scheduler_free(fake.scheduler);
     machine_fini(&fake.m);
     return 0;
 }

@@ -268,19 +268,25 @@ static bool is_under_way_now(const char *name) {
     return ret;
 }
 
+static void start_job(void) {
+    const struct job_binding bindings[JOB_KINDS] = {[JOB_ROTATIONS] = {runner_job, fake.runner}};
+
+    scheduler_start(fake.scheduler, &(struct job_host){.world = world_system()}, bindings);
+}
+
 /* Without a wake each of them would wait for the next look, a second mostly. */
 static void test_a_wake_is_heard(void **state) {
     enum { TIMES = 5 };
     uint64_t began_ms = world_mono_ms(world_system());
 
-    runner_start(fake.runner);
+    start_job();
     for (int i = 0; i < TIMES; i++) {
         char name[] = {(char)('a' + i), '\0'};
         lock();
         create(name);
         rotate(name, "t1");
         unlock();
-        mailbox_wake(runner_bell(fake.runner));
+        scheduler_wake(fake.scheduler, JOB_ROTATIONS, NULL);
         for (int waited = 0; is_under_way_now(name); waited++) {
             assert_true(waited < WAIT_MS);
             (void)poll(NULL, 0, 1);
@@ -300,7 +306,7 @@ static void test_they_give_way_to_clients(void **state) {
     create("a");
     rotate("a", "t1");
     fake.before = note_niceness;
-    runner_start(fake.runner);
+    start_job();
     for (int waited = 0; is_under_way_now("a"); waited++) {
         assert_true(waited < WAIT_MS);
         (void)poll(NULL, 0, 1);

@@ -271,8 +271,7 @@ static void test_jobs(void **state) {
     assert_int_equal(backup_manager_create(manager, "ftp://there", &other, &err),
                      ERR_INVALID_PARAMETER);
     manager->backups_ticker.is_there = true; /* no thread: the test takes its turns */
-    CHECK(pthread_mutex_init(&manager->backups_ticker.lock, NULL) == 0);
-    CHECK(pthread_cond_init(&manager->backups_ticker.changed, NULL) == 0);
+    bell_init(&manager->backups_ticker.bell);
     for (size_t i = 0; i < LIMIT_BACKUP_JOBS; i++) {
         expect_ok_or_say(backup_manager_create(manager, NULL, &ids[i], &err), &err);
     }

@@ -3,8 +3,8 @@
  * Normally a scheduled rotation begins at an arbitrary time within its window. A test could then
  * not predict whether an advance into the window rotates the secret. So an advance starts each
  * rotation when its window opens. */
-#ifndef SERVER_DUE_TIMES_H
-#define SERVER_DUE_TIMES_H
+#ifndef JOBS_DUE_TIMES_H
+#define JOBS_DUE_TIMES_H
 
 #include "api/request.h"
 

@@ -1,12 +1,12 @@
 /* The node, the clocks and the audit trail that the test of the jobs plays. For one program only:
  * it defines functions. */
-#ifndef TESTS_UNIT_SERVER_JOBS_FAKES_H
-#define TESTS_UNIT_SERVER_JOBS_FAKES_H
+#ifndef TESTS_UNIT_JOBS_EXPIRY_FAKES_H
+#define TESTS_UNIT_JOBS_EXPIRY_FAKES_H
 
 #include "tests/unit/state/commands/commands.h"
 #include "tests/unit/support/proposals_fake.h"
 
-#include "server/jobs.h"
+#include "jobs/expiry.h"
 
 #include <stdatomic.h>
 
@@ -22,8 +22,9 @@ enum node_mode {
 
 static struct {
     struct machine m;
-    struct jobs *jobs;
     struct quotas quotas;
+    struct keyring *keyring;
+    struct expiry_options options;
     _Atomic int64_t region_ms;
     bool is_timeless; /* no majority tells the time */
     int64_t wall_ms;  /* this node's, which does not matter */
@@ -85,12 +86,16 @@ void trail_tell(struct trail *trail, struct buf *events) {
 
 /* The region's time; what comes of a clock that jumps is region_clock.c's. */
 bool region_clock_ask(struct region_clock *clock, int64_t *ret_ms) {
+    fake.looks++;
     *ret_ms = fake.region_ms;
     return !fake.is_timeless;
 }
 
+bool node_is_current_leader(const struct node *node) {
+    return fake.is_leader;
+}
+
 bool node_is_leader(const struct node *node) {
-    atomic_fetch_add(&fake.looks, 1);
     return atomic_load(&fake.is_leader);
 }
 

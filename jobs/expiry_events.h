@@ -1,8 +1,8 @@
 /* What the leader's jobs did, as events of the service in the audit trail. By the node that
  * proposed it, when it was done: what is applied again after a start tells nobody. The jobs'
  * thread. */
-#ifndef SERVER_JOB_EVENTS_H
-#define SERVER_JOB_EVENTS_H
+#ifndef JOBS_EXPIRY_EVENTS_H
+#define JOBS_EXPIRY_EVENTS_H
 
 #include "audit/trail.h"
 #include "base/world.h"

@@ -1,4 +1,4 @@
-#include "server/config/last_time.h"
+#include "jobs/last_time.h"
 
 #include "base/folder.h"
 #include "crypto/key_file.h"

@@ -1,34 +1,34 @@
 /* The leader's jobs over a real store and state machine, with a clock and a node that the test
  * plays: what is proposed when, what is not, and what comes of it. */
 #define KIT_TWINS 1
-#include "tests/unit/server/jobs_fakes.h"
+#include "base/metrics.h" /* its table has a V too */
+
+#include "tests/unit/jobs/expiry_fakes.h"
 #include "tests/unit/state/commands/commands.h"
 #include "tests/unit/state/commands/group_roles.h"
-#include "tests/unit/support/timing.h"
+#include "tests/unit/support/job_rig.h"
 
-#include "server/jobs.h"
+#include "jobs/expiry.h"
 #include "storage/directory.h"
 #include "storage/overwritten.h"
 #include "storage/vault.h"
 
-#include <poll.h>
-#include <stdatomic.h>
 #include <unistd.h>
 
-enum { KEY_NAMES = 64, MANY = 200, INTERVAL_MS = 20, WAIT_MS = 20000 };
+enum { KEY_NAMES = 64, MANY = 200, INTERVAL_MS = 20 };
 
 /* ---- The test's hand ---- */
 
-static struct jobs *jobs_of(const struct world *world, unsigned interval_ms) {
-    const struct jobs_options options = {.engine = fake.m.engines[0],
-                                         .node = &the_node,
-                                         .world = world,
-                                         .quotas = &fake.quotas,
-                                         .interval_ms = interval_ms};
-    struct jobs *jobs = jobs_new(&options);
-
-    assert_non_null(jobs);
-    return jobs;
+/* Starts the job anew, with fake.options. With a keyring, it also makes session keys. */
+static void restart(struct keyring *keyring) {
+    rig_stop();
+    fake.options.makes_session_keys = keyring != NULL;
+    rig.bindings[JOB_EXPIRY] = (struct job_binding){expiry_job, &fake.options};
+    rig_start((struct job_host){.region = EAST,
+                                .world = &fake_world,
+                                .engine = fake.m.engines[0],
+                                .node = &the_node,
+                                .keyring = keyring != NULL ? keyring : fake.keyring});
 }
 
 static int setup(void **state) {
@@ -39,13 +39,15 @@ static int setup(void **state) {
     fake.wall_ms = KIT_NOW + 400 * KIT_DAY_MS;
     fake.mono_ms = 5000;
     fake.is_leader = true;
-    fake.jobs = jobs_of(&fake_world, INTERVAL_MS);
+    fake.options = (struct expiry_options){.quotas = &fake.quotas, .interval_ms = INTERVAL_MS};
+    fake.keyring = keyring_new((const uint8_t[KEYRING_KEY]){1}, EAST, &fake_world);
+    restart(NULL);
     return 0;
 }
 
 static int teardown(void **state) {
-    jobs_stop(fake.jobs);
-    jobs_free(fake.jobs);
+    rig_stop();
+    keyring_free(fake.keyring);
     machine_fini(&fake.m);
     return 0;
 }
@@ -56,11 +58,25 @@ static void time_passes(int64_t ms) {
     fake.m.now_ms = fake.region_ms;
 }
 
-static struct jobs_report look(void) {
-    struct jobs_report report;
+struct jobs_report {
+    int64_t purged, pruned, keys_rotated, keys_purged, failed;
+};
 
-    jobs_check(fake.jobs, &report);
-    return report;
+static struct jobs_report totals_minus(struct jobs_report before) {
+    return (struct jobs_report){metric_total(METRIC_JOBS_PURGED) - before.purged,
+                                metric_total(METRIC_JOBS_PRUNED) - before.pruned,
+                                metric_total(METRIC_JOBS_KEYS_ROTATED) - before.keys_rotated,
+                                metric_total(METRIC_JOBS_KEYS_PURGED) - before.keys_purged,
+                                metric_total(METRIC_JOBS_FAILED) - before.failed};
+}
+
+/* Makes the job check once, and returns what it has counted. */
+static struct jobs_report look(void) {
+    const struct jobs_report before = totals_minus((struct jobs_report){0});
+
+    scheduler_wake(rig.scheduler, JOB_EXPIRY, NULL);
+    (void)rig_run();
+    return totals_minus(before);
 }
 
 static void expect_look(unsigned purged, unsigned pruned) {
@@ -160,22 +176,14 @@ static void test_the_window_ends(void **state) {
 /* All clocks of the region are days ahead of what they told before the start, or it was off. */
 static void test_a_leap_over_the_start(void **state) {
     char data[] = "/tmp/redoubt-jobs-XXXXXX", path[64];
-    const struct jobs_options options = {.engine = fake.m.engines[0],
-                                         .node = &the_node,
-                                         .world = &fake_world,
-                                         .quotas = &fake.quotas,
-                                         .interval_ms = INTERVAL_MS,
-                                         .data = mkdtemp(data)};
 
-    assert_non_null(options.data);
+    fake.options.data = mkdtemp(data);
+    assert_non_null(fake.options.data);
     (void)snprintf(path, sizeof(path), "%s/region-time", data);
     create("a", "AAAAAA");
     schedule("a", 7);
     for (int start = 0; start < 3; start++) {
-        jobs_stop(fake.jobs);
-        jobs_free(fake.jobs);
-        fake.jobs = jobs_new(&options);
-        assert_non_null(fake.jobs);
+        restart(NULL);
         expect_look(0, 0);
         assert_true(exists("a"));
         time_passes(start == 0 ? 8 * KIT_DAY_MS : 0); /* then nobody sets it right, twice */
@@ -333,71 +341,37 @@ static void test_what_was_not_decided_is_tried_again(void **state) {
     expect_look(3, 0);
 }
 
-/* ---- The thread ---- */
+/* ---- The job's pace ---- */
 
-static void wait_until(bool (*check)(void)) {
-    for (int i = 0; !check(); i++) {
-        assert_true(i < WAIT_MS);
-        (void)poll(NULL, 0, 1);
+static void run_for(unsigned ms) {
+    for (unsigned i = 0; i < ms; i++, fake.mono_ms++) {
+        (void)rig_run();
     }
 }
 
-static bool three_looks(void) {
-    return atomic_load(&fake.looks) >= 3;
-}
-
-static bool one_is_held(void) {
-    return atomic_load(&fake.n_held) == 1;
-}
-
-static int64_t real_mono_fake_wall_ms(void *ctx) {
-    return fake.wall_ms;
-}
-
-static uint64_t real_mono_ms(void *ctx) {
-    return world_mono_ms(world_system());
-}
-
-static const struct world half_real = {
-    .wall_ms = real_mono_fake_wall_ms, .mono_ms = real_mono_ms, .random = fake_random};
-
-/* It looks at its interval, not more often, whatever is stuck; and stops at once. */
-static void test_the_thread_rests(void **state) {
-    struct jobs *jobs = jobs_of(&half_real, INTERVAL_MS);
-    uint64_t began_ms = real_mono_ms(NULL);
-    uint64_t took_ms;
-
+/* A row that cannot be handled does not make the job check more often. */
+static void test_the_job_rests(void **state) {
     fake.quotas.versions_kept = 300;
     create("a", "AAAAAA");
     put_many("a", 119);
     fake.region_ms += 2 * KIT_DAY_MS;
-    jobs_start(jobs);
-    wait_until(three_looks);
-    jobs_stop(jobs);
-    jobs_free(jobs);
-    took_ms = real_mono_ms(NULL) - began_ms;
-    assert_duration(took_ms, 2 * INTERVAL_MS, WAIT_MS);
-    assert_in_range(fake.looks, 3, took_ms / INTERVAL_MS + 2);
+    run_for(3 * INTERVAL_MS);
+    assert_int_equal(fake.looks, 3);
     assert_int_equal(fake.proposed, 0);
 }
 
 static void test_a_stop_while_a_command_is_in_flight(void **state) {
-    struct jobs *jobs = jobs_of(&half_real, 3600 * 1000);
-
     create("a", "AAAAAA");
     schedule("a", 7);
     fake.region_ms += 7 * KIT_DAY_MS;
     fake.mode = NODE_HOLDS;
-    jobs_start(jobs);
-    for (int i = 0; !one_is_held(); i++) {
-        assert_true(i < WAIT_MS);
-        (void)poll(NULL, 0, 1);
-    }
+    (void)rig_run();
+    assert_int_equal(fake.n_held, 1);
     /* It waits for the node; what node_stop says ends that. */
-    jobs_stop(jobs);
+    scheduler_stop(rig.scheduler);
     fake.held[0]->code = ERR_UNAVAILABLE;
     fake.held[0]->done_cb(fake.held[0]);
-    jobs_free(jobs);
+    rig_stop();
     assert_true(exists("a"));
 }
 
@@ -421,146 +395,92 @@ static const char *session_keys(void) {
     return text;
 }
 
-static struct keyring *keyring_of_test(void) {
-    static const uint8_t root[KEYRING_KEY] = {1};
-    struct keyring *keyring = keyring_new(root, EAST, &fake_world);
-
-    assert_non_null(keyring);
-    return keyring;
-}
-
-/* Of the region where identities change. */
-static struct jobs *jobs_at_home(struct keyring *keyring, const struct world *world,
-                                 unsigned interval_ms) {
-    const struct jobs_options options = {.engine = fake.m.engines[0],
-                                         .node = &the_node,
-                                         .keyring = keyring,
-                                         .region = EAST,
-                                         .world = world,
-                                         .quotas = &fake.quotas,
-                                         .interval_ms = interval_ms};
-    struct jobs *jobs = jobs_new(&options);
-
-    assert_non_null(jobs);
-    return jobs;
-}
-
 /* A region that is being made, before it has its root key: it is looked at four times a second, and
  * the root keeper has said what is missing. */
 static void test_a_sealed_node_says_nothing(void **state) {
     struct keyring *keyring = keyring_new_sealed(EAST, &fake_world);
-    struct jobs *jobs = jobs_at_home(keyring, &fake_world, INTERVAL_MS);
-    struct jobs_report report;
     FILE *log = tmpfile();
     const int errors = dup(STDERR_FILENO);
 
     assert_non_null(log);
+    restart(keyring);
     assert_int_not_equal(dup2(fileno(log), STDERR_FILENO), -1);
-    jobs_check(jobs, &report);
+    (void)look();
     assert_int_not_equal(dup2(errors, STDERR_FILENO), -1);
     (void)close(errors);
     assert_int_equal(lseek(fileno(log), 0, SEEK_END), 0);
     assert_string_equal(session_keys(), "");
     (void)fclose(log);
-    jobs_free(jobs);
+    rig_stop();
     keyring_free(keyring);
 }
 
 /* One at once, another every month, and the former goes when nothing that it sealed can live. */
 static void test_session_keys(void **state) {
-    struct keyring *keyring = keyring_of_test();
-    struct jobs *jobs = jobs_at_home(keyring, &fake_world, INTERVAL_MS);
     struct jobs_report report;
 
+    restart(fake.keyring);
     fake.mode = NODE_HAS_CHANGED;
-    jobs_check(jobs, &report);
+    report = look();
     assert_int_equal(report.failed, 1); /* it looks again */
     fake.mode = NODE_APPLIES;
-    jobs_check(jobs, &report);
+    report = look();
     assert_string_equal(session_keys(), " 1");
     fake.region_ms += 30 * KIT_DAY_MS - 1;
-    jobs_check(jobs, &report);
+    report = look();
     assert_string_equal(session_keys(), " 1");
     fake.region_ms += 1;
-    jobs_check(jobs, &report);
-    jobs_check(jobs, &report);
+    report = look();
+    report = look();
     assert_string_equal(session_keys(), " 1 2");
     fake.region_ms += LIMIT_SESSION_S * 1000 + LIMIT_SESSION_KEY_SETTLES_MS;
-    jobs_check(jobs, &report);
+    report = look();
     assert_string_equal(session_keys(), " 1 2");
     fake.region_ms += 3600 * 1000;
-    jobs_check(jobs, &report);
+    report = look();
     assert_string_equal(session_keys(), " 2");
     assert_int_equal(report.failed, 0);
     assert_int_equal(fake.proposed, 4);
-    jobs_free(jobs);
-    keyring_free(keyring);
 }
 
 /* The former key has a successor for an hour, and sessions that live, whatever clocks say that are
  * days ahead over a start. */
 static void test_a_leap_ends_no_sessions(void **state) {
-    struct keyring *keyring = keyring_of_test();
     char data[] = "/tmp/redoubt-jobs-XXXXXX", path[64];
-    const struct jobs_options options = {.engine = fake.m.engines[0],
-                                         .node = &the_node,
-                                         .keyring = keyring,
-                                         .region = EAST,
-                                         .world = &fake_world,
-                                         .quotas = &fake.quotas,
-                                         .interval_ms = INTERVAL_MS,
-                                         .data = mkdtemp(data)};
     const int64_t passes_ms[] = {0, 30 * KIT_DAY_MS, 8 * KIT_DAY_MS};
     const char *const keys[] = {" 1", " 1 2", " 1 2"};
-    struct jobs_report report;
-    struct jobs *jobs = NULL;
 
-    assert_non_null(options.data);
+    fake.options.data = mkdtemp(data);
+    assert_non_null(fake.options.data);
     (void)snprintf(path, sizeof(path), "%s/region-time", data);
     for (size_t start = 0; start < ARRAY_LEN(keys); start++) {
-        jobs_free(jobs);
-        jobs = jobs_new(&options);
-        assert_non_null(jobs);
+        restart(fake.keyring);
         fake.region_ms += passes_ms[start];
-        jobs_check(jobs, &report);
+        (void)look();
         fake.mono_ms += start == 1 ? 10 * 60 * 1000 : 0; /* a month off, and it is renewed */
-        jobs_check(jobs, &report);
+        (void)look();
         assert_string_equal(session_keys(), keys[start]);
     }
     fake.mono_ms += 10 * 60 * 1000;
-    jobs_check(jobs, &report);
+    (void)look();
     assert_string_equal(session_keys(), " 2");
-    jobs_free(jobs);
-    keyring_free(keyring);
     assert_int_equal(unlink(path), 0);
     assert_int_equal(rmdir(data), 0);
 }
 
-static bool one_is_proposed(void) {
-    return atomic_load(&fake.proposed) == 1;
-}
-
 /* Who leads a region that is only being made does not rest for an interval first: clients wait. */
 static void test_a_young_region_has_its_key_soon(void **state) {
-    struct keyring *keyring = keyring_of_test();
-    struct jobs *jobs;
-
+    rig_stop();
     machine_fini(&fake.m);
     machine_open(&fake.m);
-    jobs = jobs_at_home(keyring, &half_real, 3600 * 1000);
-    jobs_start(jobs);
-    wait_until(three_looks);
-    atomic_store(&fake.is_leader, false); /* while the state is changed here */
-    atomic_store(&fake.looks, 0);
-    wait_until(three_looks);
+    fake.options.interval_ms = 3600 * 1000;
+    restart(fake.keyring);
+    run_for(1000);
     assert_int_equal(fake.proposed, 0);
     machine_begin(&fake.m, EAST);
-    atomic_store(&fake.is_leader, true);
-    wait_until(one_is_proposed);
-    jobs_stop(jobs);
-    jobs_free(jobs);
+    run_for(250);
+    assert_int_equal(fake.proposed, 1);
     assert_string_equal(session_keys(), " 1");
-    keyring_free(keyring);
 }
 
 /* ---- KMS keys ---- */
@@ -604,23 +524,14 @@ static Redoubt__Key *read_key(const char *id) {
 
 /* New material each 90 days while it is enabled, its end when the waiting period is over. */
 static void test_keys_age(void **state) {
-    static const uint8_t root[KEYRING_KEY] = {1, 2, 3};
-    struct keyring *keyring = keyring_new(root, EAST, &fake_world);
-    const struct jobs_options options = {.engine = fake.m.engines[0],
-                                         .node = &the_node,
-                                         .keyring = keyring,
-                                         .region = EAST,
-                                         .world = &fake_world,
-                                         .quotas = &fake.quotas,
-                                         .trail = (struct trail *)&fake,
-                                         .interval_ms = INTERVAL_MS};
-    struct jobs *jobs = jobs_new(&options);
     struct jobs_report report;
     Redoubt__Key *key = NULL;
     char id[UUID_TEXT];
     struct err err;
 
-    assert_int_equal(vault_new_key(keyring, &fake_world, ACCOUNT, &key, &err), OK);
+    fake.options.trail = (struct trail *)&fake;
+    restart(fake.keyring);
+    assert_int_equal(vault_new_key(fake.keyring, &fake_world, ACCOUNT, &key, &err), OK);
     (void)snprintf(id, sizeof(id), "%s", key->id);
     key->has_is_customers = true;
     key->is_customers = true;
@@ -632,13 +543,13 @@ static void test_keys_age(void **state) {
     redoubt__key__free_unpacked(key, NULL);
 
     fake.mono_ms += LIMIT_JOBS_KEYS_MS;
-    jobs_check(jobs, &report);
+    report = look();
     assert_int_equal(report.keys_rotated + report.failed, 0);
     time_passes(90 * KIT_DAY_MS);
-    jobs_check(jobs, &report); /* all keys are read once a minute */
+    report = look(); /* all keys are read once a minute */
     assert_int_equal(report.keys_rotated, 0);
     fake.mono_ms += LIMIT_JOBS_KEYS_MS;
-    jobs_check(jobs, &report);
+    report = look();
     assert_int_equal(report.keys_rotated, 1);
     told("RotateKey", id, "\"rotationType\":\"AUTOMATIC\",");
     key = read_key(id);
@@ -653,17 +564,15 @@ static void test_keys_age(void **state) {
     redoubt__key__free_unpacked(key, NULL);
     time_passes(99 * KIT_DAY_MS); /* beyond the next rotation, which does not happen any more */
     fake.mono_ms += LIMIT_JOBS_KEYS_MS;
-    jobs_check(jobs, &report);
+    report = look();
     assert_int_equal(report.keys_rotated + report.keys_purged, 0);
     assert_string_equal(fake.told, "");
     time_passes(KIT_DAY_MS);
     fake.mono_ms += LIMIT_JOBS_KEYS_MS;
-    jobs_check(jobs, &report);
+    report = look();
     assert_int_equal(report.keys_purged, 1);
     told("DeleteKey", id, "");
     assert_null(read_key(id));
-    jobs_free(jobs);
-    keyring_free(keyring);
 }
 
 /* More of them expire than one batch holds, and the one that was overwritten a day later stays. */
@@ -732,7 +641,7 @@ int main(void) {
         TEST(test_nothing_is_due_without_a_time),
         TEST(test_times_out_of_the_way),
         TEST(test_what_was_not_decided_is_tried_again),
-        TEST(test_the_thread_rests),
+        TEST(test_the_job_rests),
         TEST(test_a_stop_while_a_command_is_in_flight),
         TEST(test_a_sealed_node_says_nothing),
         TEST(test_session_keys),

@@ -1,9 +1,8 @@
-#include "api/peer/key_copy_sender.h"
+#include "jobs/key_copy_sender.h"
 
 #include "api/operations/op.h"
 #include "api/peer/key_changes.h"
 #include "base/log.h"
-#include "net/peer_calls.h"
 #include "storage/engine/key.h"
 #include "storage/groups/groups.h"
 #include "storage/key_copies.h"
@@ -17,6 +16,20 @@ enum {
     CHANGED_BYTES_PER_MS = 1024,
     REPEATED_BYTES_PER_MS = 32,
     ARENA_MAX = 32 * KEY_COPIES_BYTES_MAX,
+};
+
+struct key_copy_receiver {
+    char region[LIMIT_REGION_NAME + 1];
+    uint64_t digest;    /* identifies the copies that were last sent */
+    uint64_t repeat_ms; /* monotonic; the time at which the same copies are sent again */
+};
+
+struct key_copy_sender {
+    struct job *job;
+    const struct service *service;
+    struct key_copy_receiver receivers[LIMIT_PEERS];
+    size_t n_receivers;
+    bool is_too_large;
 };
 
 static void add_receiver(struct key_copy_sender *sender, const char *region, size_t *n) {
@@ -58,21 +71,19 @@ static enum errc find_receivers(struct key_copy_sender *sender, const struct vie
 }
 
 static struct peer_call *new_call(const char *region, const char *document) {
-    struct peer_call *call = peer_call_new();
+    struct peer_call *call = peer_call_to(region, KEY_COPIES_PATH, "application/json");
 
     if (call != NULL) {
         buf_append_str(&call->body, "{\"document\":\"");
         buf_append_str(&call->body, document);
         buf_append_str(&call->body, "\"}");
-        call->region = region;
-        call->path = KEY_COPIES_PATH;
-        call->content_type = "application/json";
         call->timeout_ms = LIMIT_KEY_CALL_MS + (unsigned)(call->body.len / CHANGED_BYTES_PER_MS);
     }
     return call;
 }
 
-static void send_where_due(struct key_copy_sender *sender, const char *document, uint64_t now_ms) {
+static void send_where_due(struct key_copy_sender *sender, const char *document) {
+    const uint64_t now_ms = job_now_ms(sender->job);
     const size_t len = strlen(document);
     const uint64_t digest = key_hash(0, document, len);
     struct peer_call *calls[LIMIT_PEERS] = {NULL};
@@ -84,7 +95,7 @@ static void send_where_due(struct key_copy_sender *sender, const char *document,
             calls[i] = new_call(receiver->region, document);
         }
     }
-    peer_client_call_all(sender->service->peers, calls, sender->n_receivers);
+    (void)job_call(sender->job, calls, sender->n_receivers);
     for (size_t i = 0; i < sender->n_receivers; i++) {
         if (calls[i] != NULL) {
             sender->receivers[i].digest = digest;
@@ -94,7 +105,6 @@ static void send_where_due(struct key_copy_sender *sender, const char *document,
         }
         peer_call_free(calls[i]);
     }
-    sender->pause_until_ms = now_ms + len / CHANGED_BYTES_PER_MS;
 }
 
 /* Returns NULL if there is nobody to send to, or if the store cannot be read. */
@@ -120,29 +130,22 @@ static const char *describe_keys(struct key_copy_sender *sender, struct arena *a
     return op_pack(arena, &copies.base);
 }
 
-static uint64_t turn(void *arg) {
-    struct key_copy_sender *sender = arg;
-    const uint64_t now_ms = world_mono_ms(sender->service->world);
-    struct arena arena;
+void key_copies_job(struct job *job, void *service) {
+    struct key_copy_sender sender = {.job = job, .service = service};
+    uint64_t pause_ms;
 
-    if (!node_is_current_leader(sender->service->node)) {
-        sender->n_receivers = 0;
-        return REST_MS;
-    }
-    if (now_ms < sender->pause_until_ms) {
-        return sender->pause_until_ms - now_ms;
-    }
-    arena_init(&arena, ARENA_MAX);
-    const char *document = describe_keys(sender, &arena);
+    do {
+        struct arena arena;
 
-    if (document != NULL) {
-        send_where_due(sender, document, now_ms);
-    }
-    arena_fini(&arena);
-    return REST_MS;
-}
+        arena_init(&arena, ARENA_MAX);
+        const char *document = describe_keys(&sender, &arena);
 
-void key_copy_sender_start(struct key_copy_sender *sender, const struct service *service) {
-    *sender = (struct key_copy_sender){.service = service};
-    ticker_start(&sender->ticker, "key-copies", 0, turn, sender);
+        pause_ms = 0;
+        if (document != NULL) {
+            send_where_due(&sender, document);
+            pause_ms = strlen(document) / CHANGED_BYTES_PER_MS;
+        }
+        arena_fini(&arena);
+    } while (job_pause(job, pause_ms) &&
+             job_sleep(job, pause_ms < REST_MS ? REST_MS - pause_ms : 0));
 }

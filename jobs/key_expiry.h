@@ -1,7 +1,7 @@
-/* What KMS keys need when their time has come: new material, or their end. For server/jobs.c, which
+/* What KMS keys need when their time has come: new material, or their end. For jobs/expiry.c, which
  * looks, proposes and waits. The jobs' thread. */
-#ifndef SERVER_KEY_JOBS_H
-#define SERVER_KEY_JOBS_H
+#ifndef JOBS_KEY_EXPIRY_H
+#define JOBS_KEY_EXPIRY_H
 
 #include "base/errc.h"
 #include "base/limits.h"

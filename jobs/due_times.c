@@ -1,4 +1,4 @@
-#include "server/due_times.h"
+#include "jobs/due_times.h"
 
 #include "cluster/raft/decide.h"
 #include "model/secret_id.h"

@@ -1,4 +1,4 @@
-#include "server/job_events.h"
+#include "jobs/expiry_events.h"
 
 #include "api/service_event.h"
 #include "base/limits.h"

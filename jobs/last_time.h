@@ -4,8 +4,8 @@
  * background jobs would permanently delete secrets too early. The jobs therefore compare the clock
  * with the saved time, and after a large jump they log a warning and wait. Any thread may call
  * these functions, but not concurrently. */
-#ifndef SERVER_CONFIG_LAST_TIME_H
-#define SERVER_CONFIG_LAST_TIME_H
+#ifndef JOBS_LAST_TIME_H
+#define JOBS_LAST_TIME_H
 
 #include <stdbool.h>
 #include <stdint.h>

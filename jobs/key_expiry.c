@@ -1,4 +1,4 @@
-#include "server/key_jobs.h"
+#include "jobs/key_expiry.h"
 
 #include "base/log.h"
 #include "storage/kms.h"
@@ -10,7 +10,7 @@ static bool is_over(const Redoubt__Key *key, int64_t now_ms) {
 }
 
 /* A disabled key is not rotated; when it is enabled again it is due at once. Multi-Region keys are
- * rotated by api/peer/key_syncer.c. */
+ * rotated by jobs/key_syncer.c. */
 static bool is_old(const Redoubt__Key *key, int64_t now_ms) {
     int64_t next_ms;
 

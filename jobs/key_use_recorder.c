@@ -1,16 +1,16 @@
-#include "api/peer/key_use_recorder.h"
+#include "jobs/key_use_recorder.h"
 
 #include "api/access/used_keys.h"
 #include "api/peer/key_use_endpoint.h"
 #include "base/log.h"
 #include "base/shifted_world.h"
 #include "base/text.h"
-#include "base/ticker.h"
 #include "cluster/raft/decide.h"
 #include "net/peer_calls.h"
 #include "replication/wire.h"
 #include "storage/directory.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,14 +31,7 @@ struct partner {
     char name[LIMIT_REGION_NAME + 1];
     uint64_t failing_since_ms;
     uint64_t waiting_since_ms;
-    struct peer_call *call; /* owned; only during a turn */
-};
-
-struct key_use_recorder {
-    const struct service *service;
-    struct ticker ticker;
-    struct partner partners[LIMIT_PEERS];
-    size_t n_partners;
+    struct peer_call *call; /* owned; only while a page is copied */
 };
 
 /* --- calls and commands --- */
@@ -46,15 +39,12 @@ struct key_use_recorder {
 /* Returns an owned call with `message` as its body, or NULL without memory. */
 static struct peer_call *call_new(const char *region, const char *path, unsigned timeout_ms,
                                   const ProtobufCMessage *message) {
-    struct peer_call *call = peer_call_new();
+    struct peer_call *call = peer_call_to(region, path, WIRE_CONTENT_TYPE);
 
     if (call == NULL || !wire_append(&call->body, message)) {
         peer_call_free(call);
         return NULL;
     }
-    call->region = region;
-    call->path = path;
-    call->content_type = WIRE_CONTENT_TYPE;
     call->timeout_ms = timeout_ms;
     return call;
 }
@@ -241,7 +231,7 @@ static bool take_page(const struct service *service, struct partner *partner,
     if (!store(service, &command)) {
         return false;
     }
-    *ret_has_more = *ret_has_more || page->is_partial;
+    *ret_has_more = page->is_partial;
     return true;
 }
 
@@ -272,84 +262,48 @@ static void take_answer(const struct service *service, struct partner *partner,
     redoubt__access_key_use_page__free_unpacked(page, &memory.allocator);
 }
 
-/* Makes the partners equal to the current peers. A peer whose position changes starts afresh. */
-static void find_partners(struct key_use_recorder *recorder) {
-    char name[LIMIT_REGION_NAME + 1] = "";
-    size_t n = 0;
-
-    for (; n < LIMIT_PEERS && key_uses_next_peer(recorder->service->regions, name); n++) {
-        struct partner *partner = &recorder->partners[n];
-
-        if (n >= recorder->n_partners || strcmp(partner->name, name) != 0) {
-            *partner = (struct partner){.call = NULL};
-            memcpy(partner->name, name, strlen(name) + 1);
-        }
-    }
-    recorder->n_partners = n;
-}
-
-/* Returns true if a peer has more pages. */
-static bool copy_from_peers(struct key_use_recorder *recorder) {
-    const struct service *service = recorder->service;
+/* Returns true if the peer has more pages. */
+static bool copy_page(struct job *job, const struct service *service, struct partner *partner) {
+    Redoubt__AccessKeyUseAsk ask = REDOUBT__ACCESS_KEY_USE_ASK__INIT;
     Redoubt__AccessKeyUseHead *head = NULL;
-    struct peer_call *calls[LIMIT_PEERS] = {NULL};
     bool has_more = false;
 
-    if (service->identity_home == NULL || !node_is_current_leader(service->node) ||
-        !records_uses(service) || !read_head(service, &head)) {
-        recorder->n_partners = 0;
+    if (!read_head(service, &head)) {
+        partner->failing_since_ms = partner->waiting_since_ms = 0;
         return false;
     }
-    find_partners(recorder);
-    const size_t n = recorder->n_partners;
+    const Redoubt__AccessKeyUseSource *source = access_key_use_source(head, partner->name);
 
-    for (size_t i = 0; i < n; i++) {
-        struct partner *partner = &recorder->partners[i];
-        const Redoubt__AccessKeyUseSource *source = access_key_use_source(head, partner->name);
-        Redoubt__AccessKeyUseAsk ask = REDOUBT__ACCESS_KEY_USE_ASK__INIT;
-
-        ask.to_region = partner->name;
-        ask.has_revision = true;
-        ask.revision = source != NULL ? source->revision : 0;
-        calls[i] = partner->call =
-            call_new(partner->name, KEY_USES_PATH, REGION_CALL_MS, &ask.base);
+    ask.to_region = partner->name;
+    ask.has_revision = true;
+    ask.revision = source != NULL ? source->revision : 0;
+    partner->call = call_new(partner->name, KEY_USES_PATH, REGION_CALL_MS, &ask.base);
+    if (job_call(job, &partner->call, 1)) {
+        take_answer(service, partner, head, &has_more);
     }
-    peer_client_call_all(service->peers, calls, n);
-    for (size_t i = 0; i < n; i++) {
-        take_answer(service, &recorder->partners[i], head, &has_more);
-        peer_call_free(calls[i]);
-        recorder->partners[i].call = NULL;
-    }
+    peer_call_free(partner->call);
     redoubt__access_key_use_head__free_unpacked(head, NULL);
     return has_more;
 }
 
-/* --- the thread --- */
+/* --- the jobs --- */
 
-static uint64_t turn(void *arg) {
-    struct key_use_recorder *recorder = arg;
+void peer_key_uses_job(struct job *job, void *service) {
+    struct partner partner = {.call = NULL};
+    bool has_more = false;
 
-    store_own(recorder->service, false);
-    return copy_from_peers(recorder) ? BUSY_REST_MS : REST_MS;
+    (void)snprintf(partner.name, sizeof(partner.name), "%s", job_peer(job));
+    while (job_sleep(job, has_more ? BUSY_REST_MS : REST_MS)) {
+        has_more = copy_page(job, service, &partner);
+    }
 }
 
-struct key_use_recorder *key_use_recorder_start(const struct service *service) {
-    struct key_use_recorder *recorder = calloc(1, sizeof(*recorder));
-
-    if (recorder != NULL) {
-        recorder->service = service;
-        ticker_start(&recorder->ticker, "key-uses", REST_MS, turn, recorder);
+void own_key_uses_job(struct job *job, void *service) {
+    while (job_sleep(job, REST_MS)) {
+        store_own(service, false);
     }
-    return recorder;
 }
 
 void key_use_recorder_flush(const struct service *service) {
     store_own(service, true);
-}
-
-void key_use_recorder_free(struct key_use_recorder *recorder) {
-    if (recorder != NULL) {
-        ticker_join(&recorder->ticker);
-        free(recorder);
-    }
 }

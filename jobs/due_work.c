@@ -1,36 +1,34 @@
-#include "server/due_work.h"
+#include "jobs/due_work.h"
 
 #include "api/admin/admin.h"
-#include "api/admin/due_board.h"
 #include "base/shifted_world.h"
+#include "jobs/due_times.h"
 #include "net/test_controls.h"
-#include "server/due_times.h"
 #include "storage/groups/group_role.h"
 
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum {
-    IDLE_MS = 100, /* between two checks for a jump of the clock or a change of the leader */
+    IDLE_MS = 100, /* between two checks for a jump of the clock */
     RETRY_MS = 10, /* before a requested round that could not finish is tried again */
     POLL_MS = 1,
     FRESH_CONTACT_MS = LIMIT_GROUP_HEARTBEAT_MS + 500,
 };
 
+#define NOT_READY "the leader is not ready"
+
 struct due_work {
-    struct due_board board;
+    struct job *job;
     const struct service *service;
-    struct due_workers workers;
-    bool rotates; /* false if [rotation] parallel is 0 */
-    /* The remaining members belong to the thread. */
+    struct due_board *board;
+    struct runner *runner;
     int64_t shift_ms;          /* during the current round */
     int64_t finished_shift_ms; /* during the last round that has finished under this leadership */
 };
 
 static void PRINTF_LIKE(2, 3) set_pending(struct due_work *work, const char *format, ...) {
-    struct due_board *board = &work->board;
+    struct due_board *board = work->board;
     va_list args;
 
     va_start(args, format);
@@ -40,20 +38,18 @@ static void PRINTF_LIKE(2, 3) set_pending(struct due_work *work, const char *for
     va_end(args);
 }
 
-static bool may_continue(const struct due_work *work) {
-    const struct service *service = work->service;
-
-    return !atomic_load(&work->board.ticker.is_stopping) && node_is_current_leader(service->node) &&
-           !keyring_is_sealed(service->keyring) && world_shift_ms(service->world) == work->shift_ms;
+/* Waits for `ms`. Returns false if the round must end. */
+static bool pause_round(const struct due_work *work, uint64_t ms) {
+    return job_pause(work->job, ms) && world_shift_ms(work->service->world) == work->shift_ms;
 }
 
 /* ---- contacts in failover groups ---- */
 
 static bool is_unreachable(struct due_work *work, const char *region) {
-    CHECK(pthread_mutex_lock(&work->board.lock) == 0);
-    const bool ret = admin_how_has(work->board.unreachable, region);
+    CHECK(pthread_mutex_lock(&work->board->lock) == 0);
+    const bool ret = admin_how_has(work->board->unreachable, region);
 
-    CHECK(pthread_mutex_unlock(&work->board.lock) == 0);
+    CHECK(pthread_mutex_unlock(&work->board->lock) == 0);
     return ret || peer_regions_is_paused(work->service->regions, region);
 }
 
@@ -61,7 +57,7 @@ static bool is_unreachable(struct due_work *work, const char *region) {
 static bool is_contact_stale(struct due_work *work, const Redoubt__Group *group,
                              const Redoubt__GroupPeer *peer) {
     const int64_t age_ms = world_wall_ms(work->service->world) - peer->heard_ms;
-    const int64_t jump_ms = work->shift_ms - atomic_load(&work->board.accepted_shift_ms);
+    const int64_t jump_ms = work->shift_ms - atomic_load(&work->board->accepted_shift_ms);
 
     /* Heartbeats travel only between the primary and another member. */
     return (group_is_led_by(group, work->service->region) ||
@@ -93,41 +89,41 @@ static bool has_stale_contact(struct due_work *work) {
 /* The wait ends by itself, because a peer that stays silent for LIMIT_GROUP_SILENCE_MS of real time
  * no longer counts as stale. */
 static bool refresh_contacts(struct due_work *work) {
-    if (atomic_load(&work->board.accepted_shift_ms) == work->shift_ms) {
+    if (atomic_load(&work->board->accepted_shift_ms) == work->shift_ms) {
         return true;
     }
     peer_client_wake(work->service->peers); /* the shipper sends heartbeats after a jump */
+    (void)scheduler_hurry(work->service->scheduler, JOB_WATERMARKS);
     while (has_stale_contact(work)) {
-        if (!may_continue(work)) {
+        if (!pause_round(work, POLL_MS)) {
             return false;
         }
-        (void)poll(NULL, 0, POLL_MS);
     }
-    atomic_store(&work->board.accepted_shift_ms, work->shift_ms);
+    atomic_store(&work->board->accepted_shift_ms, work->shift_ms);
     return true;
 }
 
 /* ---- a round ---- */
 
 static bool run_workers(struct due_work *work) {
-    const struct catch_up *jobs = jobs_catch_up(work->workers.jobs);
-    const struct catch_up *keys = key_syncer_catch_up(work->workers.key_syncer);
-    const struct catch_up *rotations = runner_catch_up(work->workers.runner);
+    struct scheduler *scheduler = work->service->scheduler;
+    const uint64_t expiry = scheduler_hurry(scheduler, JOB_EXPIRY);
+    const uint64_t keys = scheduler_hurry(scheduler, JOB_KEY_EXCHANGE);
+    const uint64_t rotations = scheduler_hurry(scheduler, JOB_ROTATIONS);
     char name[LIMIT_NAME + 1];
 
-    while (may_continue(work)) {
-        if (catch_up_is_open(rotations)) {
-            runner_name_running(work->workers.runner, name);
+    while (pause_round(work, POLL_MS)) {
+        if (!scheduler_has_served(scheduler, JOB_ROTATIONS, rotations)) {
+            runner_name_running(work->runner, name);
             set_pending(work, "%s%s is still running",
                         name[0] != '\0' ? "the rotation of " : "a rotation", name);
-        } else if (catch_up_is_open(jobs)) {
+        } else if (!scheduler_has_served(scheduler, JOB_EXPIRY, expiry)) {
             set_pending(work, "expired secrets and keys are still being removed");
-        } else if (catch_up_is_open(keys)) {
+        } else if (!scheduler_has_served(scheduler, JOB_KEY_EXCHANGE, keys)) {
             set_pending(work, "multi-Region keys are still being exchanged");
         } else {
             return true;
         }
-        (void)poll(NULL, 0, POLL_MS);
     }
     return false;
 }
@@ -143,7 +139,7 @@ static bool run_round(struct due_work *work, int64_t *ret_next_ms) {
     if (!refresh_contacts(work) || !run_workers(work)) {
         return false;
     }
-    if (work->rotates) {
+    if (work->board->rotates) {
         code = due_times_start_rotations(service, world_wall_ms(service->world), &n_started);
     }
     if (n_started > 0 && !run_workers(work)) {
@@ -154,12 +150,12 @@ static bool run_round(struct due_work *work, int64_t *ret_next_ms) {
     if (code != OK) {
         set_pending(work, "the search for due work has failed: %s", errc_sentence(code));
     }
-    return code == OK && may_continue(work);
+    return code == OK && pause_round(work, 0);
 }
 
-static uint64_t turn(void *arg) {
-    struct due_work *work = arg;
-    struct due_board *board = &work->board;
+/* Returns the time until the next turn. */
+static uint64_t turn(struct due_work *work) {
+    struct due_board *board = work->board;
     int64_t next_ms = 0;
 
     CHECK(pthread_mutex_lock(&board->lock) == 0);
@@ -168,11 +164,6 @@ static uint64_t turn(void *arg) {
 
     CHECK(pthread_mutex_unlock(&board->lock) == 0);
     work->shift_ms = world_shift_ms(work->service->world);
-    if (!may_continue(work)) {
-        work->finished_shift_ms = 0;
-        set_pending(work, "the leader is not ready");
-        return IDLE_MS;
-    }
     if (!is_requested && work->shift_ms == work->finished_shift_ms &&
         work->shift_ms == atomic_load(&board->accepted_shift_ms)) {
         return IDLE_MS;
@@ -182,46 +173,34 @@ static uint64_t turn(void *arg) {
     }
     work->finished_shift_ms = work->shift_ms;
     CHECK(pthread_mutex_lock(&board->lock) == 0);
-    board->progress =
-        (struct due_progress){.round = round,
-                              .next_due_ms = next_ms,
-                              .key_changes = (int64_t)key_syncer_changes(work->workers.key_syncer)};
+    board->progress = (struct due_progress){
+        .round = round, .next_due_ms = next_ms, .key_changes = atomic_load(&board->key_changes)};
     CHECK(pthread_mutex_unlock(&board->lock) == 0);
     atomic_fetch_add(&work->service->test->n_due_rounds, 1);
     return IDLE_MS;
 }
 
-/* ---- the thread ---- */
+/* ---- the job ---- */
 
-struct due_work *due_work_new(struct service *service, bool rotates) {
-    struct due_work *work = calloc(1, sizeof(*work));
+void due_work_job(struct job *job, void *arg) {
+    const struct due_work_options *options = arg;
+    struct due_work work = {.job = job,
+                            .service = options->service,
+                            .board = options->service->due_board,
+                            .runner = options->runner};
 
-    if (work != NULL) {
-        work->service = service;
-        work->rotates = rotates;
-        work->board.accepted_shift_ms = world_shift_ms(service->world);
-        CHECK(pthread_mutex_init(&work->board.lock, NULL) == 0);
-        service->due_board = &work->board;
+    while (job_sleep(job, turn(&work))) {
     }
-    return work;
+    set_pending(&work, NOT_READY);
 }
 
-void due_work_start(struct due_work *work, const struct due_workers *workers) {
-    work->workers = *workers;
-    CHECK(pthread_mutex_lock(&work->board.lock) == 0); /* RunDueWork may be waking the ticker */
-    ticker_start(&work->board.ticker, "due-work", 0, turn, work);
-    CHECK(pthread_mutex_unlock(&work->board.lock) == 0);
+void due_board_init(struct due_board *board, const struct world *world, bool rotates) {
+    *board = (struct due_board){.rotates = rotates,
+                                .accepted_shift_ms = world_shift_ms(world),
+                                .progress.pending = NOT_READY};
+    CHECK(pthread_mutex_init(&board->lock, NULL) == 0);
 }
 
-void due_work_join(struct due_work *work) {
-    if (work != NULL) {
-        ticker_join(&work->board.ticker);
-    }
-}
-
-void due_work_free(struct due_work *work) {
-    if (work != NULL) {
-        CHECK(pthread_mutex_destroy(&work->board.lock) == 0);
-        free(work);
-    }
+void due_board_fini(struct due_board *board) {
+    CHECK(pthread_mutex_destroy(&board->lock) == 0);
 }

@@ -1,15 +1,12 @@
-#include "api/peer/key_syncer.h"
+#include "jobs/key_syncer.h"
 
+#include "api/admin/due_board.h"
 #include "api/kms/op_kms_regions.h"
 #include "api/peer/key_changes.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "base/ticker.h"
-#include "cluster/raft/decide.h"
-#include "net/peer_calls.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -38,10 +35,7 @@ struct key_name {
 
 struct key_syncer {
     const struct service *service;
-    struct ticker ticker;
-    atomic_bool must_resume;
-    struct catch_up catch_up;
-    _Atomic uint64_t n_changes;
+    struct job *job;
     struct partner partners[METRIC_PLACES_KEY_REGION]; /* in the order of the metric's labels */
     size_t n_partners;
     /* The remaining members belong to the current turn. */
@@ -97,7 +91,7 @@ static bool needs_exchange(struct key_syncer *syncer, const Redoubt__Key *key,
 }
 
 static void note_failure(struct key_syncer *syncer, struct partner *partner, const char *key_id) {
-    if (!partner->is_failing) {
+    if (!partner->is_failing && job_may_continue(syncer->job)) {
         LOG_WARN("keys.exchange", F_STR("region", partner->name), F_STR("key", key_id),
                  F_STR("error", syncer->err.message));
         partner->failed_ms = world_mono_ms(syncer->service->world);
@@ -201,10 +195,12 @@ static enum errc read_key(struct key_syncer *syncer, const struct key_name *name
 static enum errc store_key(struct key_syncer *syncer, struct key_change *change) {
     const enum errc code = key_change_propose(&syncer->site, change);
 
-    if (change->proposal != NULL && node_decide(syncer->service->node, change->proposal) == OK &&
+    if (change->proposal != NULL && job_propose(syncer->job, change->proposal) == OK &&
         key_change_report(syncer->service, change)) {
         syncer->has_changed = true;
-        atomic_fetch_add(&syncer->n_changes, 1);
+        if (syncer->service->due_board != NULL) {
+            atomic_fetch_add(&syncer->service->due_board->key_changes, 1);
+        }
     }
     return code;
 }
@@ -240,17 +236,16 @@ static enum errc send_round(struct key_syncer *syncer, struct exchange_round *ro
     message.keys = round->keys;
     message.n_keys = round->n;
     const char *body = key_exchange_encode(&syncer->arena, &message);
-    struct peer_call *call = body != NULL ? peer_call_new() : NULL;
+    struct peer_call *call = body != NULL ? peer_call_to(round->partner->name, KEY_EXCHANGE_PATH,
+                                                         "application/octet-stream")
+                                          : NULL;
 
     if (call == NULL) {
         return err_default(&syncer->err, ERR_NO_MEMORY);
     }
     buf_append_str(&call->body, body);
-    call->region = round->partner->name;
-    call->path = KEY_EXCHANGE_PATH;
-    call->content_type = "application/octet-stream";
     call->timeout_ms = LIMIT_KEY_CALL_MS;
-    peer_client_call_all(syncer->service->peers, &call, 1);
+    (void)job_call(syncer->job, &call, 1);
     const enum errc code = key_exchange_response(&syncer->arena, call, round->n, ret, &syncer->err);
 
     peer_call_free(call);
@@ -336,7 +331,7 @@ static enum errc exchange_batch(struct key_syncer *syncer, struct partner *partn
     return code == OK ? run_round(syncer, &second, &first) : code;
 }
 
-/* --- The thread --- */
+/* --- The job --- */
 
 static enum errc run_batch(struct key_syncer *syncer) {
     enum errc code = find_batch(syncer);
@@ -382,88 +377,44 @@ static void end_turn(struct key_syncer *syncer) {
     }
 }
 
-static bool may_work(struct key_syncer *syncer) {
-    const struct service *service = syncer->service;
-
-    return !atomic_load(&syncer->ticker.is_stopping) && node_is_current_leader(service->node) &&
-           !keyring_is_sealed(service->keyring);
-}
-
-static uint64_t turn(void *arg) {
-    struct key_syncer *syncer = arg;
-    const uint64_t request = catch_up_begin(&syncer->catch_up);
+/* Returns the time until the next turn. */
+static uint64_t turn(struct key_syncer *syncer) {
     enum errc code = OK;
 
-    syncer->began_ms = world_mono_ms(syncer->service->world);
-    if (atomic_exchange(&syncer->must_resume, false)) {
-        for (size_t i = 0; i < syncer->n_partners; i++) {
-            syncer->partners[i].retry_ms = 0;
-        }
-    }
+    syncer->began_ms = job_now_ms(syncer->job);
     syncer->after = (struct key_name){.account = ""};
     syncer->is_at_end = syncer->has_changed = false;
-    while (code == OK && !syncer->is_at_end && may_work(syncer)) {
+    while (code == OK && !syncer->is_at_end && job_may_continue(syncer->job)) {
         code = run_batch(syncer);
     }
     view_free((struct view *)(uintptr_t)syncer->site.view);
     syncer->site.view = NULL;
     if (!syncer->has_changed) {
-        catch_up_finish(&syncer->catch_up, request);
+        job_caught_up(syncer->job);
     }
     if (code != OK) {
         LOG_ERROR("keys.synchronize", F_STR("error", syncer->err.message));
-        return REST_MS;
-    }
-    if (!syncer->is_at_end) {
-        syncer->n_partners = 0;
-        metric_unset(METRIC_KEY_EXCHANGE_FAILING);
         return REST_MS;
     }
     end_turn(syncer);
     return syncer->has_changed ? BUSY_REST_MS : REST_MS;
 }
 
-struct key_syncer *key_syncer_start(const struct service *service) {
-    struct key_syncer *syncer = calloc(1, sizeof(*syncer));
-
-    if (syncer != NULL) {
-        syncer->service = service;
-        syncer->site = (struct kms_site){.region = service->region,
+void key_syncer_job(struct job *job, void *arg) {
+    const struct service *service = arg;
+    struct key_syncer syncer = {.service = service,
+                                .job = job,
+                                .site = {.region = service->region,
                                          .keyring = service->keyring,
                                          .world = service->world,
-                                         .arena = &syncer->arena,
-                                         .err = &syncer->err};
-        ticker_start(&syncer->ticker, "keys", 0, turn, syncer);
+                                         .arena = &syncer.arena,
+                                         .err = &syncer.err}};
+    enum job_wakeup wakeup;
+
+    while ((wakeup = job_sleep(job, turn(&syncer))) != JOB_OVER) {
+        for (size_t i = 0; wakeup == JOB_HURRIED && i < syncer.n_partners; i++) {
+            syncer.partners[i].retry_ms = 0;
+        }
     }
-    return syncer;
-}
-
-const struct catch_up *key_syncer_catch_up(struct key_syncer *syncer) {
-    catch_up_request(&syncer->catch_up);
-    ticker_wake(&syncer->ticker);
-    return &syncer->catch_up;
-}
-
-uint64_t key_syncer_changes(const struct key_syncer *syncer) {
-    return atomic_load(&syncer->n_changes);
-}
-
-void key_syncer_wake(struct key_syncer *syncer) {
-    if (syncer != NULL) {
-        ticker_wake(&syncer->ticker);
-    }
-}
-
-void key_syncer_resume(struct key_syncer *syncer) {
-    if (syncer != NULL) {
-        atomic_store(&syncer->must_resume, true);
-    }
-    key_syncer_wake(syncer);
-}
-
-void key_syncer_free(struct key_syncer *syncer) {
-    if (syncer != NULL) {
-        ticker_join(&syncer->ticker);
-        free(syncer);
-    }
+    metric_unset(METRIC_KEY_EXCHANGE_FAILING);
 }

@@ -1,0 +1,509 @@
+/* One table of what can be due, one loop over what is: read a batch of rows, propose what they ask
+ * for, wait for the results, go on behind the last row. A row that needs nothing is passed over
+ * without a command, so that what is stuck costs no log. */
+#include "jobs/expiry.h"
+
+#include "api/access/session_keys.h"
+#include "base/allocator.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "jobs/expiry_events.h"
+#include "jobs/key_expiry.h"
+#include "jobs/last_time.h"
+#include "state/commands/secret_ops.h"
+#include "storage/directory.h"
+#include "storage/groups/group_role.h"
+#include "storage/overwritten.h"
+#include "storage/view.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    JOBS_REST_FACTOR = 9,
+    JOBS_CATCH_UP_TRIES = 3, /* checks of a hurried job, if commands fail */
+    /* A new region's leader makes what clients wait for (keys of session tokens) once it leads. */
+    JOBS_YOUNG_MS = 30000,
+    JOBS_YOUNG_REST_MS = 250,
+    /* How far the region's time may be ahead of the one before the start, and how long somebody has
+     * to stop the servers and set the clocks right. */
+    JOBS_LEAP_MS = 24 * 60 * 60 * 1000,
+    JOBS_LEAP_WAIT_MS = 10 * 60 * 1000,
+    JOBS_REMEMBER_MS = 60 * 60 * 1000, /* the region's time is written so often */
+};
+
+/* What a row names, copied out of the view's walk. */
+struct task {
+    enum due_kind kind;
+    int64_t due_ms;
+    char account[LIMIT_ACCOUNT + 1];
+    char name[LIMIT_NAME + 1];
+};
+
+/* The outcome of one check. */
+struct report {
+    unsigned purged; /* secrets */
+    unsigned pruned; /* secrets that lost versions */
+    unsigned keys_rotated;
+    unsigned keys_purged;
+    unsigned failed; /* commands that were not decided, so that their work is still due */
+};
+
+struct batch {
+    struct task tasks[LIMIT_JOBS_BATCH];
+    size_t n;
+};
+
+struct jobs {
+    struct expiry_options options;
+    struct job *job;
+    const struct job_host *host;
+    /* The commands of the current batch, and the accounts that they belong to. */
+    struct proposal *proposals[LIMIT_JOBS_BATCH];
+    const char *accounts[LIMIT_JOBS_BATCH];
+    size_t n_proposals;
+    struct report report;
+    struct batch batch;
+    bool has_begun; /* it has led, and done what waits for nothing but a leader */
+    struct key_tasks keys;
+    uint64_t next_keys_ms; /* monotonic: when to look at KMS keys again */
+    /* Both monotonic, and 0 until the region's time is known: */
+    uint64_t remove_ms;   /* nothing is removed before */
+    uint64_t remember_ms; /* when the region's time is written next */
+    int64_t leap_ms;      /* how far it went ahead over the start; 0: it did not */
+    bool has_told;        /* of that */
+};
+
+/* ---- The table ---- */
+
+/* The command that `secret` needs now; NULL: none (any more), or no memory. `ref` is the secret's,
+ * with its suffix. */
+typedef struct proposal *propose_fn(const struct jobs *jobs, const Redoubt__Secret *secret,
+                                    Redoubt__SecretRef *ref, int64_t now_ms);
+
+static struct proposal *propose_purge(const struct jobs *jobs, const Redoubt__Secret *secret,
+                                      Redoubt__SecretRef *ref, int64_t now_ms) {
+    Redoubt__SecretPurge purge = REDOUBT__SECRET_PURGE__INIT;
+
+    if (secret->replica_of != NULL || !secret->has_deletion_ms || secret->deletion_ms > now_ms) {
+        return NULL;
+    }
+    purge.ref = ref;
+    purge.has_deletion_ms = true;
+    purge.deletion_ms = secret->deletion_ms;
+    purge.has_now_ms = true;
+    purge.now_ms = now_ms;
+    return proposal_new(COMMAND_SECRET_PURGE, &purge.base);
+}
+
+static struct proposal *propose_prune(const struct jobs *jobs, const Redoubt__Secret *secret,
+                                      Redoubt__SecretRef *ref, int64_t now_ms) {
+    const struct quotas *quotas = jobs->options.quotas;
+    Redoubt__VersionsPrune prune = REDOUBT__VERSIONS_PRUNE__INIT;
+    Redoubt__Quotas message;
+
+    if (secret->replica_of != NULL || secret->has_deletion_ms ||
+        versions_prunable(secret, now_ms, (size_t)quotas->versions_kept) == 0) {
+        return NULL;
+    }
+    command_quotas(quotas, &message);
+    prune.ref = ref;
+    prune.has_now_ms = true;
+    prune.now_ms = now_ms;
+    prune.quotas = &message;
+    return proposal_new(COMMAND_VERSIONS_PRUNE, &prune.base);
+}
+
+static propose_fn *const job_table[] = {
+    [DUE_PURGE] = propose_purge,
+    [DUE_PRUNE] = propose_prune,
+};
+
+/* ---- Proposals ---- */
+
+static void tell_trail(const struct jobs *jobs, const struct proposal *proposal,
+                       const char *account) {
+    const struct job_event event = {.world = jobs->host->world,
+                                    .region = jobs->host->region,
+                                    .account = account,
+                                    .type = proposal->type,
+                                    .result = proposal->result};
+
+    if (jobs->options.trail != NULL) {
+        job_event_tell(jobs->options.trail, &event);
+    }
+}
+
+/* A command that did something names the secret in its result. */
+static void settle(struct jobs *jobs, const struct proposal *proposal, const char *account) {
+    if (proposal->code != OK) {
+        jobs->report.failed++;
+    } else if (proposal->result->code == ERR_OUTDATED ||
+               proposal->result->code == ERR_UNAVAILABLE) {
+        /* Its owner changed the key at the same time, or the directory has got a home elsewhere:
+           the next look sees. */
+        jobs->report.failed++;
+    } else if (proposal->result->code == ERR_NOT_PRIMARY) {
+        /* The failover group's primary has moved since the scan, and the new one does the work. */
+        LOG_DEBUG("jobs.not_primary",
+                  F_STR("command", command_kind_find((uint16_t)proposal->type)->name));
+    } else if (proposal->result->code != OK) {
+        LOG_ERROR("jobs.refused",
+                  F_STR("command", command_kind_find((uint16_t)proposal->type)->name),
+                  F_STR("error", errc_name((enum errc)proposal->result->code)));
+    } else if (proposal->result->name != NULL) {
+        tell_trail(jobs, proposal, account);
+        jobs->report.purged += proposal->type == COMMAND_SECRET_PURGE ? 1 : 0;
+        jobs->report.pruned += proposal->type == COMMAND_VERSIONS_PRUNE ? 1 : 0;
+        jobs->report.keys_purged += proposal->type == COMMAND_KEY_PURGE ? 1 : 0;
+    } else {
+        tell_trail(jobs, proposal, account);
+        jobs->report.keys_rotated += proposal->type == COMMAND_KEY_PUT ? 1 : 0;
+    }
+}
+
+/* Adds a command to the batch, and takes it. Accepts NULL. `account` may be NULL, and is borrowed
+ * until commit_batch. */
+static void submit(struct jobs *jobs, struct proposal *proposal, const char *account) {
+    if (proposal != NULL) {
+        CHECK(jobs->n_proposals < ARRAY_LEN(jobs->proposals));
+        jobs->accounts[jobs->n_proposals] = account;
+        jobs->proposals[jobs->n_proposals++] = proposal;
+    }
+}
+
+/* Proposes the batch. Returns false if a command of this check has failed, or the job is over. */
+static bool commit_batch(struct jobs *jobs) {
+    const size_t n_tried = job_propose_all(jobs->job, jobs->proposals, jobs->n_proposals);
+
+    for (size_t i = 0; i < jobs->n_proposals; i++) {
+        if (i < n_tried) {
+            settle(jobs, jobs->proposals[i], jobs->accounts[i]);
+        }
+        proposal_free(jobs->proposals[i]);
+    }
+    jobs->n_proposals = 0;
+    return jobs->report.failed == 0 && job_may_continue(jobs->job);
+}
+
+static void propose(struct jobs *jobs, const struct task *task, const Redoubt__Secret *secret,
+                    int64_t now_ms) {
+    Redoubt__SecretRef ref = REDOUBT__SECRET_REF__INIT;
+
+    ref.account = (char *)(uintptr_t)task->account;
+    ref.name = secret->name;
+    ref.suffix = secret->suffix;
+    submit(jobs, job_table[task->kind](jobs, secret, &ref, now_ms), task->account);
+}
+
+/* ---- A look ---- */
+
+static bool kind_is_known(enum due_kind kind) {
+    return (size_t)kind < ARRAY_LEN(job_table) && job_table[kind] != NULL;
+}
+
+static bool read_task(void *arg, const struct due *due) {
+    struct batch *batch = arg;
+    struct task *task = &batch->tasks[batch->n];
+
+    if (!kind_is_known(due->kind)) {
+        return true; /* others see to it */
+    }
+    batch->n++;
+    task->kind = due->kind;
+    task->due_ms = due->due_ms;
+    (void)snprintf(task->account, sizeof(task->account), "%s", due->account);
+    (void)snprintf(task->name, sizeof(task->name), "%s", due->name);
+    return batch->n < LIMIT_JOBS_BATCH;
+}
+
+/* Every member of a failover group has the rows of its secrets, but only the primary acts on
+ * them. */
+static bool is_ours(const Redoubt__Groups *groups, const char *account,
+                    const Redoubt__Secret *secret) {
+    const Redoubt__Group *group = groups_find_secret(groups, account, secret->name);
+    const enum group_role role =
+        group != NULL ? group_role(group, groups->region, secret) : GROUP_OUTSIDE;
+
+    return role == GROUP_OUTSIDE || role == GROUP_PRIMARY;
+}
+
+/* Propose what the batch's rows need; false when the look is over. */
+static bool run_batch(struct jobs *jobs, const struct view *view, const Redoubt__Groups *groups,
+                      int64_t now_ms) {
+    for (size_t i = 0; i < jobs->batch.n; i++) {
+        struct task *task = &jobs->batch.tasks[i];
+        Redoubt__Secret *secret = NULL;
+        enum errc code = view_secret(view, task->account, task->name, &secret);
+        if (code != OK) {
+            LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
+            return false;
+        }
+        if (secret != NULL && is_ours(groups, task->account, secret)) {
+            propose(jobs, task, secret, now_ms);
+        }
+        redoubt__secret__free_unpacked(secret, NULL);
+    }
+    return true;
+}
+
+/* The rows behind `after` (NULL: all), and what they need. False when the look is over. */
+static bool look_behind(struct jobs *jobs, const struct due *after, int64_t now_ms) {
+    struct view *view = view_new(jobs->host->engine);
+    Redoubt__Groups *groups = NULL;
+    enum errc code;
+    bool goes_on;
+
+    jobs->batch.n = 0;
+    code =
+        view == NULL ? ERR_NO_MEMORY : view_each_due(view, now_ms, after, read_task, &jobs->batch);
+    if (code == OK) {
+        code = view_groups(view, &groups);
+    }
+    if (code != OK) {
+        LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
+    }
+    goes_on = code == OK && run_batch(jobs, view, groups, now_ms);
+    groups_release(&groups);
+    view_free(view);
+    return commit_batch(jobs) && goes_on && jobs->batch.n == LIMIT_JOBS_BATCH &&
+           node_is_leader(jobs->host->node);
+}
+
+/* Behind what is due, of which it is none. False when it has to wait: the region has not begun, or
+ * this node has no root key yet. */
+static bool look_at_session_keys(struct jobs *jobs, int64_t now_ms) {
+    const struct session_keys_maker maker = {.region = jobs->host->region,
+                                             .identity_home = jobs->options.identity_home,
+                                             .keyring = jobs->host->keyring,
+                                             .world = jobs->host->world};
+    struct view *view = view_new(jobs->host->engine);
+    struct proposal *proposal = NULL;
+    unsigned level = 0;
+    const bool is_sealed = keyring_is_sealed(jobs->host->keyring);
+    enum errc code =
+        view == NULL ? ERR_NO_MEMORY : session_keys_propose(&maker, view, now_ms, &proposal);
+
+    if (code == OK) {
+        code = view_level(view, &level);
+    }
+    if (code != OK && !is_sealed) { /* which cluster/root_key/root_key_manager tells, once */
+        LOG_ERROR("jobs.session_keys", F_STR("error", errc_sentence(code)));
+    }
+    submit(jobs, proposal, NULL);
+    view_free(view);
+    return commit_batch(jobs) && level > 0;
+}
+
+/* One batch of KMS keys; false when there is no other. */
+static bool look_at_some_keys(struct jobs *jobs, int64_t now_ms) {
+    struct view *view = view_new(jobs->host->engine);
+    enum errc code = view == NULL ? ERR_NO_MEMORY : key_jobs_find(view, now_ms, &jobs->keys);
+
+    if (code != OK) {
+        LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
+    }
+    for (size_t i = 0; code == OK && i < jobs->keys.n; i++) {
+        const struct key_task *task = &jobs->keys.items[i];
+        submit(jobs, key_jobs_propose(view, jobs->host->keyring, task, now_ms), task->account);
+    }
+    view_free(view);
+    return commit_batch(jobs) && code == OK && jobs->keys.n == LIMIT_JOBS_BATCH;
+}
+
+/* Now and then: keys age in days. What failed waits as long. */
+static void look_at_keys(struct jobs *jobs, int64_t now_ms) {
+    uint64_t mono_ms = world_mono_ms(jobs->host->world);
+
+    if (mono_ms < jobs->next_keys_ms) {
+        return;
+    }
+    jobs->next_keys_ms = mono_ms + LIMIT_JOBS_KEYS_MS;
+    while (look_at_some_keys(jobs, now_ms)) {
+    }
+}
+
+struct expiry {
+    struct jobs *jobs;
+    int64_t now_ms;
+};
+
+/* Entries come in the order in which they expire. The conflicts of failover groups come last, and
+ * never expire. The batch's tasks hold their accounts. */
+static bool purge_if_expired(void *arg, const Redoubt__Overwritten *entry) {
+    const struct expiry *expiry = arg;
+    struct jobs *jobs = expiry->jobs;
+    Redoubt__OverwrittenPurge purge = REDOUBT__OVERWRITTEN_PURGE__INIT;
+    struct task *task = &jobs->batch.tasks[jobs->batch.n];
+
+    if (entry->group != NULL || entry->expires_ms > expiry->now_ms) {
+        return false;
+    }
+    jobs->batch.n++;
+    (void)snprintf(task->account, sizeof(task->account), "%s", entry->account);
+    purge.has_id = purge.has_now_ms = true;
+    purge.id = entry->id;
+    purge.now_ms = expiry->now_ms;
+    submit(jobs, proposal_new(COMMAND_OVERWRITTEN_PURGE, &purge.base), task->account);
+    return jobs->batch.n < LIMIT_JOBS_BATCH;
+}
+
+/* Purges one batch of expired overwritten secrets. Returns true if there may be more. */
+static bool purge_some_overwritten(struct jobs *jobs, int64_t now_ms) {
+    struct expiry expiry = {.jobs = jobs, .now_ms = now_ms};
+    struct view *view = view_new(jobs->host->engine);
+    enum errc code;
+
+    jobs->batch.n = 0;
+    code = view == NULL ? ERR_NO_MEMORY : view_each_overwritten(view, 0, purge_if_expired, &expiry);
+    view_free(view);
+    if (code != OK) {
+        LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
+    }
+    return commit_batch(jobs) && code == OK && jobs->batch.n == LIMIT_JOBS_BATCH;
+}
+
+/* Removes the records of ended sessions and of used authorization codes that have expired. */
+static void expire_sign_outs(struct jobs *jobs, int64_t now_ms) {
+    Redoubt__SignOutsMerge command = REDOUBT__SIGN_OUTS_MERGE__INIT;
+    struct view *view = view_new(jobs->host->engine);
+    Redoubt__Directory *head = NULL;
+
+    if (view != NULL && view_directory(view, &head) == OK && head != NULL &&
+        head->has_sign_outs_due_ms && head->sign_outs_due_ms <= now_ms) {
+        command.has_expired_ms = true;
+        command.expired_ms = now_ms;
+        submit(jobs, proposal_new(COMMAND_SIGN_OUTS_MERGE, &command.base), NULL);
+    }
+    redoubt__directory__free_unpacked(head, NULL);
+    view_free(view);
+    (void)commit_batch(jobs);
+}
+
+/* What was known before the start is compared with the first time that the region tells. */
+static void compare_times(struct jobs *jobs, int64_t now_ms, uint64_t mono_ms) {
+    const int64_t last_ms = last_time_read(jobs->options.data);
+    const bool has_leapt = last_ms != 0 && now_ms - last_ms > JOBS_LEAP_MS;
+
+    jobs->leap_ms = has_leapt ? now_ms - last_ms : 0;
+    jobs->remove_ms = has_leapt ? mono_ms + JOBS_LEAP_WAIT_MS : mono_ms;
+    /* Not before either: a restart begins the wait anew. */
+    jobs->remember_ms = jobs->remove_ms;
+}
+
+/* Whether the region's time may remove anything yet. */
+static bool may_remove(struct jobs *jobs, int64_t now_ms, bool leads) {
+    const uint64_t mono_ms = world_mono_ms(jobs->host->world);
+
+    if (jobs->options.data == NULL) {
+        return true;
+    }
+    if (jobs->remember_ms == 0) {
+        compare_times(jobs, now_ms, mono_ms);
+    }
+    if (leads && !jobs->has_told && mono_ms < jobs->remove_ms) {
+        LOG_WARN("clock.leap", F_I64("ahead_hours", jobs->leap_ms / (60 * 60 * 1000)),
+                 F_U64("removes_in_s", (jobs->remove_ms - mono_ms) / 1000));
+        jobs->has_told = true;
+    }
+    if (mono_ms >= jobs->remember_ms) {
+        jobs->remember_ms = mono_ms + JOBS_REMEMBER_MS;
+        if (!last_time_write(jobs->options.data, now_ms)) {
+            LOG_WARN("jobs.region_time",
+                     F_STR("error", "cannot write the file 'region-time' in the data folder"));
+        }
+    }
+    return mono_ms >= jobs->remove_ms;
+}
+
+/* A secret that is gone is gone: by the region's time, and without one nothing is due. It is asked
+ * for by those who do not lead too, whose commands need it for their dates from the moment that
+ * they do.
+ * To lead is enough, no read has to be confirmed: what is looked for is only proposed, its command
+ * holds what it was proposed for as a precondition, and a leader that was deposed and does not know
+ * it yet cannot commit. */
+static void check(struct jobs *jobs) {
+    uint64_t began_us = metric_clock_us();
+    int64_t now_ms = 0;
+    struct task last;
+    struct due after;
+    bool has_time = region_clock_ask(jobs->options.clock, &now_ms);
+    bool leads = has_time && node_is_leader(jobs->host->node);
+    bool removes = has_time && may_remove(jobs, now_ms, leads) && leads;
+    bool goes_on = removes;
+    bool is_first = true;
+
+    memset(&jobs->report, 0, sizeof(jobs->report));
+    while (goes_on) {
+        goes_on = look_behind(jobs, is_first ? NULL : &after, now_ms);
+        if (goes_on) {
+            last = jobs->batch.tasks[jobs->batch.n - 1];
+            after = (struct due){last.kind, last.due_ms, last.account, last.name};
+            is_first = false;
+        }
+    }
+    if (removes) {
+        while (purge_some_overwritten(jobs, now_ms)) {
+        }
+        look_at_keys(jobs, now_ms);
+        expire_sign_outs(jobs, now_ms);
+    }
+    /* A region needs a session key at once. Until a leap counts, keys age by the time before it:
+     * clients' sessions may live under those that would go. */
+    if (leads && (!jobs->options.makes_session_keys ||
+                  look_at_session_keys(jobs, removes ? now_ms : now_ms - jobs->leap_ms))) {
+        jobs->has_begun = true;
+    }
+    if (jobs->report.purged + jobs->report.pruned > 0) {
+        LOG_INFO("jobs.done", F_U64("purged", jobs->report.purged),
+                 F_U64("pruned", jobs->report.pruned));
+    }
+    if (jobs->report.keys_purged + jobs->report.keys_rotated > 0) {
+        LOG_INFO("jobs.keys", F_U64("purged", jobs->report.keys_purged),
+                 F_U64("rotated", jobs->report.keys_rotated));
+    }
+    metric_add(METRIC_JOBS_PURGED, jobs->report.purged);
+    metric_add(METRIC_JOBS_PRUNED, jobs->report.pruned);
+    metric_add(METRIC_JOBS_KEYS_PURGED, jobs->report.keys_purged);
+    metric_add(METRIC_JOBS_KEYS_ROTATED, jobs->report.keys_rotated);
+    metric_add(METRIC_JOBS_FAILED, jobs->report.failed);
+    metric_observe_us(METRIC_JOBS_SECONDS, metric_clock_us() - began_us);
+    LOG_DEBUG("jobs.look", F_I64("now_ms", now_ms), F_U64("failed", jobs->report.failed));
+}
+
+/* ---- The job ---- */
+
+static unsigned rest_ms(const struct jobs *jobs, uint64_t age_ms, uint64_t took_ms) {
+    uint64_t rest = took_ms * JOBS_REST_FACTOR;
+
+    if (!jobs->has_begun && age_ms < JOBS_YOUNG_MS &&
+        jobs->options.interval_ms > JOBS_YOUNG_REST_MS) {
+        return JOBS_YOUNG_REST_MS;
+    }
+    if (rest > LIMIT_JOBS_REST_MS) {
+        rest = LIMIT_JOBS_REST_MS;
+    }
+    return rest > jobs->options.interval_ms ? (unsigned)rest : jobs->options.interval_ms;
+}
+
+void expiry_job(struct job *job, void *options) {
+    struct jobs jobs = {
+        .options = *(const struct expiry_options *)options, .job = job, .host = job_host(job)};
+    uint64_t began_ms;
+
+    do {
+        const bool is_hurried = job_is_hurried(job);
+        unsigned tries = is_hurried ? JOBS_CATCH_UP_TRIES : 1;
+
+        began_ms = job_now_ms(job);
+        do {
+            jobs.next_keys_ms = is_hurried ? 0 : jobs.next_keys_ms;
+            check(&jobs);
+        } while (jobs.report.failed > 0 && --tries > 0);
+        job_caught_up(job);
+        if (!is_hurried) {
+            allocator_release(); /* an idle allocator returns no memory by itself */
+        }
+    } while (job_sleep(job, rest_ms(&jobs, job_uptime_ms(job), job_now_ms(job) - began_ms)));
+}
