@@ -33,7 +33,7 @@ enum {
     JOBS_REMEMBER_MS = 60 * 60 * 1000, /* the region's time is written so often */
 };
 
-/* What a row names, copied out of the view's walk. */
+/* A copy of a row of the due list, which outlives the view. */
 struct task {
     enum due_kind kind;
     int64_t due_ms;
@@ -72,7 +72,7 @@ struct jobs {
     uint64_t remove_ms;   /* nothing is removed before */
     uint64_t remember_ms; /* when the region's time is written next */
     int64_t leap_ms;      /* how far it went ahead over the start; 0: it did not */
-    bool has_told;        /* of that */
+    bool has_told;        /* the leap has been logged */
 };
 
 /* ---- The table ---- */
@@ -381,7 +381,7 @@ static void expire_sign_outs(struct jobs *jobs, int64_t now_ms) {
     (void)commit_batch(jobs);
 }
 
-/* What was known before the start is compared with the first time that the region tells. */
+/* Compares the region's first time after the start with the last one before it. */
 static void compare_times(struct jobs *jobs, int64_t now_ms, uint64_t mono_ms) {
     const int64_t last_ms = last_time_read(jobs->options.data);
     const bool has_leapt = last_ms != 0 && now_ms - last_ms > JOBS_LEAP_MS;

@@ -1,15 +1,14 @@
-/* What the service does by itself when its time has come: it removes secrets at the end of their
- * recovery window, overwritten secrets that have expired, and versions that grew old; it rotates
- * KMS keys, and removes those whose waiting period is over; and it changes the keys of session
- * tokens.
+/* Removes and renews things when their time has come. The job removes secrets at the end of their
+ * recovery window, overwritten secrets that have expired, and old versions. It rotates KMS keys,
+ * and removes those whose waiting period is over. It also renews the keys of session tokens.
  *
- * The job looks every interval for what is due by the region's time (cluster/raft/region_clock.h),
- * in the leader only, and proposes a command for each, LIMIT_JOBS_BATCH at a time. The commands
- * carry their preconditions: what the job saw may be old, and two leaders do no harm. What
- * cannot be done (yet) waits for the next look. Nothing is kept that matters.
+ * At each interval, the leader finds what is due by the region's time
+ * (cluster/raft/region_clock.h), and proposes up to LIMIT_JOBS_BATCH commands at once. Each command
+ * carries its preconditions, so an outdated view or a second leader does no harm.
  *
- * If the region's time is more than a day ahead of what this node knew before it started, the
- * leader says so in the log and removes nothing for ten minutes: wrong clocks can be set right. */
+ * If the region's time is more than a day ahead of the time that this node knew before it started,
+ * the leader logs that and removes nothing for ten minutes. An operator can then correct the
+ * clocks. */
 #ifndef JOBS_EXPIRY_H
 #define JOBS_EXPIRY_H
 

@@ -1,7 +1,7 @@
 /* Counts what waits for each region, again and again, at the leader: for the metrics and for the
  * board.
  *
- * Counting reads every entry of the outbox, so it has a thread of its own, which rests at least
+ * Counting reads every entry of the outbox, so the job rests at least
  * fifty times as long as it worked: after an outage of a day it takes no more of the machine than
  * before, the numbers are only older. */
 #ifndef REPLICATION_BACKLOG_H

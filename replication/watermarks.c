@@ -290,8 +290,12 @@ static bool rest(struct sender *sender, unsigned ms) {
         const enum job_wakeup wakeup =
             (awaits_change ? job_sleep : job_pause)(job, due_ms - now_ms);
 
-        if (wakeup == JOB_OVER ||
-            (wakeup == JOB_HURRIED && sender->away_ms + sender->hello_ms > 0)) {
+        if (wakeup == JOB_OVER) {
+            return false;
+        }
+        if (wakeup == JOB_HURRIED && sender->away_ms + sender->hello_ms > 0) {
+            sender->away_ms =
+                sender->away_ms != 0 ? HELLO_MS : 0; /* the next call may still fail */
             break;
         }
         if (wakeup == JOB_WOKEN) {

@@ -1,4 +1,4 @@
-/* The scheduler gives places to threads, and takes them back when their threads have left. */
+/* The job gives places to threads, and takes them back when their threads have left. */
 #include "rotation/runner.h"
 
 #include "base/limits.h"
@@ -26,7 +26,7 @@ enum {
 
 struct place {
     struct runner *runner;
-    bool is_given;        /* the scheduler's */
+    bool is_given;        /* the job's */
     atomic_bool has_left; /* the thread's last word */
     pthread_t thread;
     atomic_bool is_cancelled;
@@ -40,11 +40,11 @@ struct place {
 struct runner {
     struct runner_options options;
     struct place *places; /* owned; `parallel` of them */
-    /* The scheduler holds this lock while it gives a place away or takes it back. Other threads
+    /* The job holds this lock while it gives a place away or takes it back. Other threads
      * hold it to read `is_given`, `account` and `name`. */
     pthread_mutex_t lock;
     bool is_hurried;      /* a test waits for the job to catch up */
-    struct due_list list; /* the scheduler's, as the next ones */
+    struct due_list list; /* the job's, as the next ones */
     int rest_ms;          /* the list is not new; 0: it is */
     uint64_t watched_ms;  /* monotonic: when places were last looked through */
     struct tally tally;

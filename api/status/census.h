@@ -1,5 +1,5 @@
-/* A background thread that detects failures which are visible only by scanning all secrets, or by
- * watching a counter over time. `redoubt status` and the metrics both report its results.
+/* Background jobs that detect failures which are visible only by scanning all secrets, or by
+ * watching a counter over time. `redoubt status` and the metrics both report their results.
  *
  * On the leader, each scan (a "round") reads all secrets, and asks each peer whether the secrets
  * that were promoted in this region are writable in the peer too (primaries_endpoint.h). The pause

@@ -18,7 +18,7 @@ enum { HOUR_MS = 3600 * 1000, WAIT_MS = 20000 };
         (void)poll(NULL, 0, 1);                                                                    \
     }
 
-/* What the threads of one job have done. */
+/* Counts what the threads of one job have done. */
 struct seen {
     atomic_int running, starts, woken, hurried, west_woken;
     atomic_bool has_work; /* keeps the job from catching up */
