@@ -86,17 +86,21 @@ enum {
 };
 
 static bool is_to_leader(const struct request *request) {
-    return request->region[0] == '\0';
+    return request->route.kind == ROUTE_NODE;
+}
+
+static bool is_to_primary(const struct request *request) {
+    return request->route.kind == ROUTE_PRIMARY;
 }
 
 /* Returns true if this node can see that the call's target has been replaced. */
 static bool is_watched(const struct request *request) {
-    return is_to_leader(request) || request->is_to_primary;
+    return is_to_leader(request) || is_to_primary(request);
 }
 
 /* A linearizable read can simply be repeated at the new primary. */
 static uint64_t grace_ms(const struct request *request) {
-    return request->is_to_primary && request->op->class == OP_READ ? 0 : DEPOSED_MS;
+    return is_to_primary(request) && request->op->class == OP_READ ? 0 : DEPOSED_MS;
 }
 
 /* Sends this node's own reply to a read that was forwarded only to store LastAccessedDate. The call
@@ -118,14 +122,14 @@ static void look_again(struct waiter *waiter) {
     uint64_t now_ms = world_mono_ms(request->service->world);
 
     CHECK(request->step == AT_AWAIT_PEER);
-    if (request->is_to_primary ? !request_primary_is_lost(request)
-                               : node_leader(request->service->node) == request->leader) {
-        request->deposed_ms = 0;
-    } else if (request->deposed_ms == 0) {
-        request->deposed_ms = now_ms;
+    if (is_to_primary(request) ? !request_primary_is_lost(request)
+                               : node_leader(request->service->node) == request->route.node) {
+        request->route.deposed_ms = 0;
+    } else if (request->route.deposed_ms == 0) {
+        request->route.deposed_ms = now_ms;
     }
-    if (!is_watched(request) ||
-        (request->deposed_ms != 0 && now_ms - request->deposed_ms >= grace_ms(request))) {
+    if (!is_watched(request) || (request->route.deposed_ms != 0 &&
+                                 now_ms - request->route.deposed_ms >= grace_ms(request))) {
         peer_client_cancel(request->service->peers, request->call); /* this completes the wait */
     } else if (request->answer_by_ms != 0 && now_ms >= request->answer_by_ms + LOOK_MS) {
         answer_without_the_leader(request);
@@ -146,10 +150,10 @@ static enum step_result region_failed(struct request *request, bool is_unsent) {
         return request_fail(request, err_set(&request->err, ERR_REGION_UNREACHABLE,
                                              "The authorization code comes from the region %s, "
                                              "which does not answer. Log in again.",
-                                             request->region));
+                                             request->route.region));
     }
     (void)err_set(&request->err, ERR_REGION_UNREACHABLE,
-                  "Identities are managed in the home region %s, which %s", request->region,
+                  "Identities are managed in the home region %s, which %s", request->route.region,
                   is_unsent ? "this node cannot reach. Try again."
                             : "has not answered. The change may have been made. " TASK_CHECK_FIRST);
     return request_fail(request, ERR_REGION_UNREACHABLE);
@@ -198,8 +202,8 @@ static unsigned plain_timeout_ms(const struct request *request) {
 
 static enum step_result forward_plain(struct request *request) {
     struct task *task = request->task;
-    const struct task_call spec = {.region = is_to_leader(request) ? NULL : request->region,
-                                   .node = request->leader,
+    const struct task_call spec = {.region = is_to_leader(request) ? NULL : request->route.region,
+                                   .node = request->route.node,
                                    .op = request->op,
                                    .in = request->in,
                                    .timeout_ms = plain_timeout_ms(request),
@@ -218,10 +222,11 @@ static enum errc home_failed(struct request *request, const struct peer_call *ca
         return err_set(&request->err, ERR_INVALID_REQUEST,
                        "Identities are managed in the home region %s, which refused this request "
                        "from %s (HTTP status %d). Run the command on a node of %s.",
-                       request->region, request->service->region, call->status, request->region);
+                       request->route.region, request->service->region, call->status,
+                       request->route.region);
     }
     return err_set(&request->err, call->is_unsent ? ERR_UNAVAILABLE : ERR_OUTCOME_UNKNOWN,
-                   "Identities are managed in the home region %s, which %s", request->region,
+                   "Identities are managed in the home region %s, which %s", request->route.region,
                    call->is_unsent
                        ? "this node cannot reach. Try again."
                        : "has not answered. The change may have been made. " TASK_CHECK_FIRST);
@@ -231,7 +236,8 @@ static enum errc node_failed(struct request *request, const struct peer_call *ca
     const bool may_be_done = call->code != OK && !call->is_unsent && request->op->class == OP_WRITE;
 
     return err_set(&request->err, may_be_done ? ERR_OUTCOME_UNKNOWN : ERR_UNAVAILABLE,
-                   "Node %016" PRIx64 " of %s %s. %s", request->leader, request->service->region,
+                   "Node %016" PRIx64 " of %s %s. %s", request->route.node,
+                   request->service->region,
                    call->is_unsent ? "cannot be reached" : "did not answer",
                    may_be_done ? "The change may have been made. " TASK_CHECK_FIRST
                                : "Check it with `redoubt node list`, and try again.");
@@ -291,20 +297,19 @@ enum step_result step_forward(struct request *request) {
     }
     struct forward_origin origin = request->origin;
 
-    origin.is_for_primary = origin.is_for_primary || request->is_to_primary;
+    origin.is_for_primary = origin.is_for_primary || is_to_primary(request);
     forward_path_write(&origin, is_to_leader(request), request->forward_path);
-    call->region = is_to_leader(request) ? request->service->region : request->region;
-    call->node = request->leader;
+    call->region = is_to_leader(request) ? request->service->region : request->route.region;
+    call->node = request->route.node;
     call->path = request->forward_path;
     call->content_type = "application/octet-stream";
     call->is_forward = true;
     call->is_optional = request->answer_by_ms != 0;
     call->send_once = request->op == NULL || request->op->class != OP_READ;
-    call->timeout_ms = is_to_leader(request)      ? LEADER_MS
-                       : request->is_deactivation ? DEACTIVATION_MS
-                       : request->has_fallback    ? FALLBACK_MS
-                                                  : REGION_MS;
-    request->deposed_ms = 0;
+    call->timeout_ms = is_to_leader(request)                         ? LEADER_MS
+                       : request->is_deactivation                    ? DEACTIVATION_MS
+                       : request->route.kind == ROUTE_REGION_OR_HERE ? FALLBACK_MS
+                                                                     : REGION_MS;
     waiter_timer(&request->waiter, is_watched(request) ? LOOK_MS : REGION_MS + LOOK_MS,
                  look_again); /* replaces the deadline; the call has its own timeout */
     waiter_call(&request->waiter, call);
@@ -350,11 +355,12 @@ static enum step_result home_answered(struct request *request) {
     if (!is_success(response) &&
         memmem(response->data, response->len, wrong_scope, strlen(wrong_scope)) != NULL) {
         return request_fail(
-            request, err_set(&request->err, ERR_INVALID_REQUEST,
-                             "Identities are managed in the home region %s, which refuses requests "
-                             "signed for %s. The home region runs an earlier release, or the two "
-                             "regions do not share identities. Sign the request for %s.",
-                             request->region, request->service->region, request->region));
+            request,
+            err_set(&request->err, ERR_INVALID_REQUEST,
+                    "Identities are managed in the home region %s, which refuses requests "
+                    "signed for %s. The home region runs an earlier release, or the two "
+                    "regions do not share identities. Sign the request for %s.",
+                    request->route.region, request->service->region, request->route.region));
     }
     return request_next(request, AT_RECORD);
 }
@@ -369,7 +375,7 @@ enum step_result step_await_peer(struct request *request) {
     if (request_is_administration(request)) {
         return home_answered(request);
     }
-    if (request->is_to_primary) {
+    if (is_to_primary(request)) {
         return request_primary_answered(request);
     }
     if (request_member_is_silent(request)) {
@@ -379,9 +385,9 @@ enum step_result step_await_peer(struct request *request) {
         (request->answer_by_ms == 0 || is_success(&call->response))) {
         return request_next(request, AT_RECORD);
     }
-    LOG_DEBUG("request.forward", F_STR("request", request->id), F_STR("region", request->region),
-              F_NODE("node", request->leader), F_I64("status", call->status),
-              F_STR("error", call->error));
+    LOG_DEBUG("request.forward", F_STR("request", request->id),
+              F_STR("region", request->route.region), F_NODE("node", request->route.node),
+              F_I64("status", call->status), F_STR("error", call->error));
     if (request->answer_by_ms != 0) {
         return answer_here(request);
     }

@@ -260,8 +260,7 @@ static enum step_result go_to_node(struct request *request, uint64_t node) {
                                              "Node %016" PRIx64 " is not a member of %s.", node,
                                              request->service->region));
     }
-    request->leader = node;
-    return request_next(request, AT_FORWARD);
+    return request_forward(request, route_to_node(node));
 }
 
 /* Finds the home region, which manages identities. A sealed node refuses the change instead of
@@ -307,7 +306,7 @@ enum step_result step_admit(struct request *request) {
     if (task->via == VIA_NODE) { /* do not wait for an election: the forwarding node does that */
         request->search_until_ms = world_mono_ms(request->service->world);
     }
-    return request_next(request, request->region[0] != '\0' ? AT_FORWARD : AT_ASK_LEADER);
+    return request_next(request, route_leaves_region(&request->route) ? AT_FORWARD : AT_ASK_LEADER);
 }
 
 /* --- The outcome --- */

@@ -441,7 +441,8 @@ static void write_forwarded(struct buf *out, const struct request *request) {
     write_ids(out, request, &act);
     audit_resource_write(out, secret_id);
     write_parameters(out, request);
-    audit_member_write(out, ",\"additionalEventData\":{\"forwardedToRegion\":", request->region);
+    audit_member_write(out,
+                       ",\"additionalEventData\":{\"forwardedToRegion\":", request->route.region);
     buf_append_str(out, "},\"responseElements\":null}\n");
     if (error == NULL) { /* only the copy's region checks an association */
         write_accepted(out, request, request->context.target);
@@ -594,7 +595,8 @@ bool request_needs_record(const struct request *request) {
 /* Returns true if this node audits the request: it knows the operation and has not forwarded it. A
  * request that goes to the primary of a failover group is audited in both regions. */
 static bool is_judged_here(const struct request *request) {
-    bool is_passed_on = request->code == OK && request->call != NULL && !request->is_to_primary;
+    bool is_passed_on =
+        request->code == OK && request->call != NULL && request->route.kind != ROUTE_PRIMARY;
     bool is_misdirected = (request->code == ERR_NOT_LEADER && request->from == FROM_NODE) ||
                           request_missed_primary(request);
 
@@ -646,7 +648,7 @@ enum step_result step_record(struct request *request) {
     } else if (request->code != OK) {
         buf_reset(events);
         write_failure(events, request);
-    } else if (request->is_to_primary) {
+    } else if (request->route.kind == ROUTE_PRIMARY) {
         write_forwarded(events, request);
     }
     waiter_record(&request->waiter);

@@ -58,6 +58,5 @@ enum step_result step_await_leader(struct request *request) {
     if (request->from == FROM_NODE) {
         return request_fail(request, ERR_NOT_LEADER);
     }
-    request->leader = ticket->leader;
-    return request_next(request, AT_FORWARD);
+    return request_forward(request, route_to_node(ticket->leader));
 }

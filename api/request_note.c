@@ -11,9 +11,11 @@ enum step_result step_note_read(struct request *request) {
 
     request->answer_by_ms = world_mono_ms(service->world) + NOTE_MS;
     if (!node_is_leader(service->node)) {
-        request->leader = node_leader(service->node);
-        return request_next(
-            request, request->leader == 0 || request->from == FROM_NODE ? AT_RECORD : AT_FORWARD);
+        const uint64_t leader = node_leader(service->node);
+
+        return leader == 0 || request->from == FROM_NODE
+                   ? request_next(request, AT_RECORD)
+                   : request_forward(request, route_to_node(leader));
     }
     request->proposal = proposal_new(COMMAND_SECRETS_TOUCH, &request->context.first_reads->base);
     if (request->proposal == NULL) {

@@ -7,6 +7,7 @@
 #include "api/forward.h"
 #include "api/protocol/wire.h"
 #include "api/request.h"
+#include "api/routing/route.h"
 #include "api/task.h"
 #include "api/waiter.h"
 #include "base/limits.h"
@@ -109,9 +110,7 @@ struct request {
     bool skips_home;           /* the home is away, so the deactivation runs in this region */
     struct proposal *proposal; /* owned */
 
-    char region[SIGV4_SCOPE_MAX + 1]; /* the region to forward to; "" for this region */
-    uint64_t leader;                  /* the node of this region to forward to */
-    uint64_t deposed_ms;              /* when this node saw `leader` lose the leadership, or 0 */
+    struct route route;
     char forward_path[FORWARD_PATH];  /* the storage for call->path */
     struct peer_call *call;           /* owned */
     struct peer_call *abandoned_call; /* owned; the client was answered while it was under way */
@@ -120,9 +119,7 @@ struct request {
     const char *signed_region; /* in the arena; NULL unless the signature names another member */
     bool has_asked_member;     /* the request has been forwarded to `signed_region` */
     bool is_placing;           /* the read barrier that is awaited belongs to PLACE */
-    bool has_fallback;         /* this region answers if that call fails */
     bool is_in_group;          /* the reply names the region that has answered */
-    bool is_to_primary;        /* `region` is the primary of the secret's group */
     bool has_passed_checks;    /* this region has prepared the write, but is not the primary */
     uint64_t primary_until_ms; /* the deadline for finding a primary; 0 before the search */
     const char *secret_name;   /* in the arena; the secret that a forwarded write changes */
@@ -159,6 +156,10 @@ enum errc request_public_error(const struct request *request, const char **ret_m
 enum step_result request_next(struct request *request, enum step step);
 /* Runs `step` when the wait that the caller has just started completes. */
 enum step_result request_wait(struct request *request, enum step step);
+/* Takes `route`, which leads away from this node, and goes to FORWARD. */
+enum step_result request_forward(struct request *request, struct route route);
+/* Discards the route, the proposal and the call of an attempt that has had no effect. */
+void request_forget_attempt(struct request *request);
 /* Runs `step` after a short random pause. */
 enum step_result request_pause(struct request *request, enum step step);
 /* Fails the request and goes to RECORD. The message is taken from request->err if that has the same
@@ -221,7 +222,7 @@ static inline bool request_is_administration(const struct request *request) {
 /* A deactivation waits this long for the home before it runs in the region that received it. */
 enum { DEACTIVATION_MS = LIMIT_PEER_CONNECT_MS };
 
-/* Sets request->region to the home, or to "" if the change runs in this region. Returns
+/* Sets the route to the home, or to this node if the change runs in this region. Returns
  * ERR_UNAVAILABLE while the home is moving. */
 MUSTCHECK enum errc request_find_home(struct request *request);
 /* Returns true if a failed change of identities has to be routed again, and resets the request. */

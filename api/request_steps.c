@@ -30,6 +30,20 @@ enum step_result request_next(struct request *request, enum step step) {
     return STEP_MORE;
 }
 
+enum step_result request_forward(struct request *request, struct route route) {
+    request->route = route;
+    return request_next(request, AT_FORWARD);
+}
+
+void request_forget_attempt(struct request *request) {
+    proposal_free(request->proposal);
+    request->proposal = NULL;
+    peer_call_free(request->call);
+    request->call = NULL;
+    request->route = route_here();
+    request->err.code = OK;
+}
+
 enum step_result request_wait(struct request *request, enum step step) {
     request->step = step;
     return STEP_WAIT;
@@ -209,7 +223,7 @@ static enum errc check_region(struct request *request, const struct sigv4_claim 
 static enum step_result admit_unsigned(struct request *request) {
     enum errc code = changes_identities(request) ? request_find_home(request) : OK;
 
-    if (code == OK && changes_identities(request) && request->region[0] != '\0') {
+    if (code == OK && request->route.kind == ROUTE_HOME) {
         return request_next(request, AT_FORWARD);
     }
     code = code == OK ? check_unsealed(request) : code;
@@ -250,15 +264,14 @@ enum step_result step_authenticate(struct request *request) {
         return request_fail(request, code);
     }
     if (forward) {
-        (void)snprintf(request->region, sizeof(request->region), "%s", claim.region);
-        return request_next(request, AT_FORWARD);
+        return request_forward(request, route_to_region(ROUTE_REGION, claim.region));
     }
     if (changes_identities(request)) {
         code = request_find_home(request);
         if (code != OK) {
             return request_fail(request, code);
         }
-        if (request->region[0] != '\0') {
+        if (request->route.kind == ROUTE_HOME) {
             return request_next(request, AT_FORWARD); /* the home region authenticates it */
         }
     }
@@ -385,7 +398,7 @@ enum errc request_decode(struct request *request) {
     return code;
 }
 
-/* Lets the decoded request choose its operation. Returns true if it must go to request->region. */
+/* Lets the decoded request choose its operation. Returns true if that has set a route. */
 static bool dispatch(struct request *request) {
     const struct service *service = request->service;
     char region[LIMIT_REGION_NAME + 1] = "";
@@ -396,7 +409,7 @@ static bool dispatch(struct request *request) {
         !directory_is_shared_with(service->regions, service->region, region)) {
         return false;
     }
-    memcpy(request->region, region, sizeof(region));
+    request->route = route_to_region(ROUTE_REGION, region);
     return true;
 }
 

@@ -31,25 +31,6 @@ static uint64_t mono_ms(const struct request *request) {
     return world_mono_ms(request->service->world);
 }
 
-/* Discards an attempt that has had no effect. */
-static void forget_attempt(struct request *request) {
-    proposal_free(request->proposal);
-    request->proposal = NULL;
-    peer_call_free(request->call);
-    request->call = NULL;
-    request->region[0] = '\0';
-    request->leader = 0;
-    request->is_to_primary = false;
-    request->has_fallback = false;
-    request->err.code = OK;
-}
-
-static enum step_result forward_to(struct request *request, const char *region) {
-    (void)snprintf(request->region, sizeof(request->region), "%.*s", SIGV4_SCOPE_MAX, region);
-    request->leader = 0;
-    return request_next(request, AT_FORWARD);
-}
-
 /* --- requests that are signed for another member --- */
 
 enum errc request_find_member(struct request *request, const char *region) {
@@ -85,9 +66,9 @@ static bool may_ask_member(const struct request *request) {
     return request->service->forward && request->from == FROM_CLIENT && !request->has_asked_member;
 }
 
-static enum step_result ask_member(struct request *request) {
+static enum step_result ask_member(struct request *request, enum route_kind kind) {
     request->has_asked_member = true;
-    return forward_to(request, request->signed_region);
+    return request_forward(request, route_to_region(kind, request->signed_region));
 }
 
 /* The signed region may know an access key that this region does not know yet. */
@@ -95,12 +76,13 @@ enum step_result request_member_authenticated(struct request *request, enum errc
     if (code == OK) {
         return request_next(request, AT_PLACE);
     }
-    return may_ask_member(request) ? ask_member(request) : request_fail(request, code);
+    return may_ask_member(request) ? ask_member(request, ROUTE_REGION)
+                                   : request_fail(request, code);
 }
 
 static enum step_result not_covered(struct request *request) {
     if (may_ask_member(request)) {
-        return ask_member(request);
+        return ask_member(request, ROUTE_REGION);
     }
     if (request->origin.is_for_primary) {
         return request_fail(request, ERR_NOT_PRIMARY);
@@ -116,7 +98,8 @@ enum step_result step_place(struct request *request) {
     enum errc code = request_decode(request);
 
     if (code != OK) { /* the signed region may have other quotas */
-        return may_ask_member(request) ? ask_member(request) : request_fail(request, code);
+        return may_ask_member(request) ? ask_member(request, ROUTE_REGION)
+                                       : request_fail(request, code);
     }
     const bool is_current = request->is_confirmed || request->context.stale ||
                             node_read_barrier(request->service->node) == OK;
@@ -146,8 +129,7 @@ enum step_result step_place(struct request *request) {
         return request_wait(request, AT_AWAIT_READ);
     }
     if (coverage != COVERAGE_FULL && may_ask_member(request)) {
-        request->has_fallback = true;
-        return ask_member(request);
+        return ask_member(request, ROUTE_REGION_OR_HERE);
     }
     request->is_in_group = true;
     return request_next(request, AT_THROTTLE);
@@ -164,17 +146,15 @@ static bool has_status(const struct buf *response, const char *status) {
 bool request_member_is_silent(const struct request *request) {
     const struct peer_call *call = request->call;
 
-    if (request->signed_region == NULL || request->region[0] == '\0' || request->is_to_primary) {
-        return false;
-    }
-    if (request->has_fallback) {
+    if (request->route.kind == ROUTE_REGION_OR_HERE) {
         return call->code != OK || call->status != 200 || has_status(&call->response, "503");
     }
-    return !request->is_decoded && call->code == ERR_REGION_UNREACHABLE && call->is_unsent;
+    return request->route.kind == ROUTE_REGION && request->signed_region != NULL &&
+           !request->is_decoded && call->code == ERR_REGION_UNREACHABLE && call->is_unsent;
 }
 
 enum step_result request_stand_in(struct request *request) {
-    forget_attempt(request);
+    request_forget_attempt(request);
     return request_next(request, AT_AUTHENTICATE);
 }
 
@@ -196,7 +176,7 @@ bool request_awaits_state(struct request *request, enum errc code) {
 /* --- finding the primary --- */
 
 enum step_result request_await_primary(struct request *request) {
-    forget_attempt(request);
+    request_forget_attempt(request);
     if (request->primary_until_ms == 0) {
         const bool waits_longer = request->has_automatic_failover && request->from == FROM_CLIENT;
 
@@ -216,9 +196,8 @@ enum step_result request_await_primary(struct request *request) {
 enum step_result request_leave_region(struct request *request, const Redoubt__Group *group,
                                       enum group_role role) {
     if (role == GROUP_FOLLOWER && !request->origin.is_for_primary) {
-        request->is_to_primary = true;
         request->group_id = group->id;
-        return forward_to(request, group->promised->region);
+        return request_forward(request, route_to_region(ROUTE_PRIMARY, group->promised->region));
     }
     /* A secret that has just left its group belongs to the signed region again. */
     return role == GROUP_OUTSIDE ? request_fail(request, ERR_NOT_PRIMARY)
@@ -267,9 +246,9 @@ bool request_primary_is_lost(const struct request *request) {
     const Redoubt__Group *group =
         view_groups(view, &groups) == OK ? groups_find_id(groups, request->group_id) : NULL;
     const bool is_replaced = group != NULL &&
-                             strcmp(group->promised->region, request->region) != 0 &&
+                             strcmp(group->promised->region, request->route.region) != 0 &&
                              view_group_log(view, group->id, &log) == OK && log != NULL;
-    const Redoubt__GroupPeer *former = is_replaced ? group_peer(log, request->region) : NULL;
+    const Redoubt__GroupPeer *former = is_replaced ? group_peer(log, request->route.region) : NULL;
 
     view_free(view);
     return is_replaced &&
@@ -369,7 +348,7 @@ enum step_result step_await_copy(struct request *request) {
     }
     if (state != COPY_ARRIVED) {
         LOG_WARN("request.copy_late", F_STR("request", request->id),
-                 F_STR("op", request->wire.op_name), F_STR("region", request->region));
+                 F_STR("op", request->wire.op_name), F_STR("region", request->route.region));
     }
     response_replace_header(&request->call->response, RESPONSE_GROUP_HEADER,
                             state == COPY_ARRIVED ? "" : "x-redoubt-replica: behind\r\n");

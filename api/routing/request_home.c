@@ -51,7 +51,7 @@ enum errc request_find_home(struct request *request) {
     struct identity_home home;
     const enum errc code = identity_home_find(request->service, &home);
 
-    request->region[0] = '\0';
+    request->route = route_here();
     if (code != OK || home.region[0] == '\0' || request->skips_home) {
         return code;
     }
@@ -70,7 +70,7 @@ enum errc request_find_home(struct request *request) {
     if (home.is_moving) {
         return identity_home_is_moving(&home, &request->err);
     }
-    memcpy(request->region, home.region, sizeof(home.region));
+    request->route = route_to_region(ROUTE_HOME, home.region);
     return OK;
 }
 
@@ -97,7 +97,8 @@ static bool was_refused_by_move(const struct request *request) {
 
 /* A deactivation may be repeated, so an unknown outcome at the home counts as a failure. */
 static bool has_home_failed(const struct request *request) {
-    return request->step == AT_RECORD && request->region[0] != '\0' && !request->waiter.is_out &&
+    return request->step == AT_RECORD && route_leaves_region(&request->route) &&
+           !request->waiter.is_out &&
            (relayed(request, "HTTP/1.1 5") != NULL ||
             (request->code != OK && errc_http_status(request->code) >= 500));
 }
@@ -122,12 +123,9 @@ bool request_retries_home(struct request *request) {
     if (request->home_until_ms == 0) {
         request->home_until_ms = now_ms + LIMIT_ELECTION_WAIT_MS;
     }
-    proposal_free(request->proposal);
-    peer_call_free(request->call);
-    request->proposal = NULL;
-    request->call = NULL;
-    request->code = request->err.code = OK;
-    request->leader = request->search_until_ms = 0;
+    request_forget_attempt(request);
+    request->code = OK;
+    request->search_until_ms = 0;
     if (request->task != NULL) {
         request->task->is_relayed = false;
     }
