@@ -1,5 +1,4 @@
-"""Causes the faults of a world, and knows which regions they leave healthy. No step is written for a particular fault of the product."""
-import dataclasses
+"""Causes the faults of a world. No step is written for a particular fault of the product."""
 import datetime
 import itertools
 import math
@@ -7,12 +6,11 @@ import re
 import shutil
 import signal
 import time
-from collections.abc import Callable
 
 import simulator
 from groups import GROUP
+from health import Fault, Health
 
-RECOVERY_SECONDS = 15  # a region that has restarted needs this long with all other members, at most
 AMBUSH_SECONDS = 12
 TRANSITION = re.compile(r"event=(group\.takeover|directory\.move) ")
 # None of these commands may lose anything, wherever and whenever it runs.
@@ -21,65 +19,12 @@ ORDERS = ("switchover --to {region}", "switchover --to {region}", "switchover --
           "region rejoin", "region promote {other} --dry-run")
 
 
-@dataclasses.dataclass
-class Fault:
-    kind: str
-    text: str
-    nodes: set[str] = dataclasses.field(default_factory=set)  # the nodes that cannot serve
-    cuts: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # directions between nodes
-    holds_machine: bool = False  # no other fault may stop or start these nodes
-    undo: Callable[[], object] | None = lambda: None  # None if the fault is permanent
-
-
-class Nemesis:
+class Nemesis(Health):
     def __init__(self, world):
-        self.world, self.deployment, self.rng = world, world.deployment, world.nemesis_rng
-        self.active = []
+        super().__init__(world.deployment)
+        self.world, self.rng = world, world.nemesis_rng
         self.spare = list(world.plan.spare)
         self.snapshots = []  # (region, time, folder)
-        self.damaged = set()  # regions that have lost data, until the world has verified them
-        self.restarted = set()  # regions that have restarted completely, until they have had time to recover
-        self.last_change = time.monotonic()
-        self.last_cure = -math.inf
-
-    # ---- the health of the regions ----
-
-    def impaired_nodes(self):
-        return {node for fault in self.active for node in fault.nodes}
-
-    def working_regions(self):
-        """Returns the members that have a quorum of healthy nodes."""
-        impaired = self.impaired_nodes()
-        return [region for region in self.deployment.members if 2 * len(set(self.deployment.nodes_of(region)) - impaired) > self.deployment.n_nodes]
-
-    def are_linked(self, first, second):
-        """An isolation does not count, because it impairs its nodes."""
-        cuts = (cut for fault in self.active if fault.kind == "cut" for cut in fault.cuts)
-        return not any({first, second} == set(map(self.deployment.region_of, cut)) for cut in cuts)
-
-    def has_majority(self):
-        candidates = [region for region in self.working_regions() if region not in self.damaged]
-        return any(all(self.are_linked(*pair) for pair in itertools.combinations(regions, 2))
-                   for regions in itertools.combinations(candidates, len(self.deployment.members) // 2 + 1))
-
-    def serving_nodes(self):
-        """Returns a node of each member that must serve: the member works, and no link of it is cut."""
-        impaired = self.impaired_nodes()
-        regions = [region for region in self.working_regions() if all(self.are_linked(region, other) for other in self.deployment.members)]
-        return [next(node for node in self.deployment.nodes_of(region) if node not in impaired) for region in regions if self.has_majority()]
-
-    def isolated_nodes(self):
-        """Returns the running nodes that have heard nothing from any other member."""
-        deployment, cuts = self.deployment, self.cuts()
-        return [node for node in deployment.nodes_of(*deployment.members) if self.is_free(node)
-                and all((other, node) in cuts for other in deployment.nodes_of() if deployment.region_of(other) != deployment.region_of(node))]
-
-    def cuts(self):
-        return {cut for fault in self.active for cut in fault.cuts}
-
-    def is_free(self, name):
-        """Returns true if no active fault holds a machine of this node or region."""
-        return not any(fault.holds_machine and fault.nodes.intersection(self.deployment.nodes_of(name)) for fault in self.active)
 
     # ---- steps ----
 
@@ -123,11 +68,6 @@ class Nemesis:
         self.active.remove(fault)
         self.last_cure = time.monotonic()
         self.deployment.set_cuts(self.cuts())
-
-    def forget_recovered_restarts(self):
-        is_whole = len(self.working_regions()) == len(self.serving_nodes()) == len(self.deployment.members)
-        if is_whole and time.monotonic() - self.last_change > RECOVERY_SECONDS:
-            self.restarted.clear()
 
     def choose_machines(self, whole_region=False):
         """Returns a member or one of its nodes that no fault has stopped, or None."""
