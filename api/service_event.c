@@ -113,6 +113,19 @@ void service_event_rotation(struct buf *out, const struct service *service,
     }
 }
 
+void service_event_report_rotation(const struct service *service,
+                                   const struct rotation_event *event) {
+    struct buf events;
+
+    buf_init(&events, LIMIT_AUDIT_MEMBER);
+    service_event_rotation(&events, service, event);
+    if (service->trail != NULL) {
+        trail_tell(service->trail, &events);
+    } else {
+        buf_fini(&events);
+    }
+}
+
 void service_event_rotations(struct buf *out, const struct service *service,
                              const Redoubt__Result *result) {
     for (size_t i = 0; i < result->n_ended_rotations; i++) {

@@ -39,6 +39,9 @@ struct service; /* api/request.h */
  * for such events. */
 void service_event_rotation(struct buf *out, const struct service *service,
                             const struct rotation_event *told);
+/* Sends the event to the audit trail, the metrics and the webhook, outside any request. */
+void service_event_report_rotation(const struct service *service,
+                                   const struct rotation_event *event);
 /* For Result.ended_rotations, of commands that are about many secrets. */
 void service_event_rotations(struct buf *out, const struct service *service,
                              const Redoubt__Result *result);

@@ -1,9 +1,9 @@
 #include "jobs/due_times.h"
 
+#include "api/service_event.h"
 #include "cluster/raft/decide.h"
 #include "model/secret_id.h"
 #include "rotation/group_rules.h"
-#include "server/rotations.h"
 #include "state/commands/rotation.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
@@ -117,7 +117,7 @@ static void report_start(const struct scan *scan, const char *account,
                                          .time_ms = scan->now_ms};
 
     secret_arn(arn, sizeof(arn), scan->service->region, account, result->name, result->suffix);
-    rotations_report(scan->service, &event);
+    service_event_report_rotation(scan->service, &event);
 }
 
 /* If the command is refused, the runner begins the rotation at its regular time. */

@@ -2,7 +2,6 @@
 
 #include "api/admin/due_board.h"
 #include "api/service_event.h"
-#include "audit/trail.h"
 #include "base/limits.h"
 #include "base/shifted_world.h"
 #include "server/config/function_file.h"
@@ -52,21 +51,9 @@ enum errc rotations_open(struct service *service, const struct config *config, s
     return code == OK ? rotations_open_events(service, config, err) : code;
 }
 
-void rotations_report(const struct service *service, const struct rotation_event *event) {
-    struct buf events;
-
-    buf_init(&events, LIMIT_AUDIT_MEMBER);
-    service_event_rotation(&events, service, event);
-    if (service->trail != NULL) {
-        trail_tell(service->trail, &events);
-    } else {
-        buf_fini(&events);
-    }
-}
-
 /* The threads of the runner's places. */
 static void on_told(void *arg, const struct rotation_event *event) {
-    rotations_report(arg, event);
+    service_event_report_rotation(arg, event);
 }
 
 static bool is_held(void *arg) {

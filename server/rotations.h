@@ -23,7 +23,5 @@ MUSTCHECK enum errc rotations_open_events(struct service *service, const struct 
 /* Without its thread. `service` is borrowed: its trail is told of events. Returns owned; NULL
  * without memory. */
 struct runner *rotations_runner(const struct service *service, const struct config *config);
-/* Sends the event to the audit trail, the metrics and the webhook. Any thread may call it. */
-void rotations_report(const struct service *service, const struct rotation_event *event);
 
 #endif
