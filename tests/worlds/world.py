@@ -21,7 +21,7 @@ from client import Balancer, Client  # noqa: E402
 from deployment import Deployment  # noqa: E402
 from facts import CANARY, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
 from functions import Functions  # noqa: E402
-from health import RECOVERY_SECONDS
+from health import RECOVERY_SECONDS  # noqa: E402
 from nemesis import Nemesis  # noqa: E402
 
 # Python reads the clock while it loads modules, and more often if their cached code is stale. Every world therefore begins at this monotonic time.
