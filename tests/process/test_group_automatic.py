@@ -276,16 +276,33 @@ def test_elections_and_a_rolling_restart_cause_no_failover():
         expect_unmoved(cluster)
 
 
-def test_clock_jumps_neither_cause_nor_delay_a_failover():
+@contextlib.contextmanager
+def deployment_with_clocks():
     clocks = {}
 
     def environment(cluster, region):
         clocks[region] = simulator.Clock(cluster.simulated_host(region)) if simulator.IS_SIMULATED else Clock(cluster.folder, region)
         return clocks[region].environment()
     with deployment(env=environment) as cluster:
-        for shift in (3600, -3600):
-            clocks[WEST].move(shift)
-            clocks[EUROPE].move(-shift)  # two members that agree would outvote the primary's clock, and the primary would step aside
+        try:
+            yield cluster, clocks
+        finally:
+            for clock in clocks.values():
+                clock.move(0)  # the next case runs on the same simulated machines
+
+
+def test_a_primary_whose_clock_both_other_members_outvote_is_replaced():
+    with deployment_with_clocks() as (cluster, clocks):
+        clocks[EAST].move(-3600)
+        expect_failover(cluster, WEST, "unable")
+
+
+def test_clock_jumps_neither_cause_nor_delay_a_failover():
+    with deployment_with_clocks() as (cluster, clocks):
+        # Two clocks that agree outvote the primary's clock only if they differ from it by more than 15 minutes.
+        for west, europe in ((600, 600), (-600, -600), (3600, -3600), (-3600, 3600)):
+            clocks[WEST].move(west)
+            clocks[EUROPE].move(europe)
             expect_calm(cluster, PAST_SILENT)
         with within(10, "the failover"):
             cluster.pause(EAST)
