@@ -1,6 +1,6 @@
-/* One table of what can be due, one loop over what is: read a batch of rows, propose what they ask
- * for, wait for the results, go on behind the last row. A row that needs nothing is passed over
- * without a command, so that what is stuck costs no log. */
+/* The job reads the due list in batches, proposes a command for each row that needs one, and waits
+ * for the results. A row that cannot be handled yet gets no command, so it adds nothing to the log.
+ */
 #include "jobs/expiry.h"
 
 #include "api/access/session_keys.h"
@@ -23,14 +23,15 @@
 enum {
     JOBS_REST_FACTOR = 9,
     JOBS_CATCH_UP_TRIES = 3, /* checks of a hurried job, if commands fail */
-    /* A new region's leader makes what clients wait for (keys of session tokens) once it leads. */
+    /* Clients of a new region wait for its first session key. Until the job has created that key,
+     * it checks more often, for up to JOBS_YOUNG_MS after the start. */
     JOBS_YOUNG_MS = 30000,
     JOBS_YOUNG_REST_MS = 250,
-    /* How far the region's time may be ahead of the one before the start, and how long somebody has
-     * to stop the servers and set the clocks right. */
+    /* If the region's time has leapt by more than JOBS_LEAP_MS across a restart, an operator has
+     * JOBS_LEAP_WAIT_MS to correct the clocks before anything is removed. */
     JOBS_LEAP_MS = 24 * 60 * 60 * 1000,
     JOBS_LEAP_WAIT_MS = 10 * 60 * 1000,
-    JOBS_REMEMBER_MS = 60 * 60 * 1000, /* the region's time is written so often */
+    JOBS_REMEMBER_MS = 60 * 60 * 1000, /* the interval for saving the region's time */
 };
 
 /* A copy of a row of the due list, which outlives the view. */
@@ -41,7 +42,7 @@ struct task {
     char name[LIMIT_NAME + 1];
 };
 
-/* The outcome of one check. */
+/* Counts the commands of one pass over everything that is due. */
 struct report {
     unsigned purged; /* secrets */
     unsigned pruned; /* secrets that lost versions */
@@ -65,20 +66,20 @@ struct jobs {
     size_t n_proposals;
     struct report report;
     struct batch batch;
-    bool has_begun; /* it has led, and done what waits for nothing but a leader */
+    bool has_begun; /* the job has led, and has made sure that a session key exists */
     struct key_tasks keys;
-    uint64_t next_keys_ms; /* monotonic: when to look at KMS keys again */
-    /* Both monotonic, and 0 until the region's time is known: */
-    uint64_t remove_ms;   /* nothing is removed before */
-    uint64_t remember_ms; /* when the region's time is written next */
-    int64_t leap_ms;      /* how far it went ahead over the start; 0: it did not */
+    uint64_t next_keys_ms; /* monotonic; the time of the next scan of the KMS keys */
+    /* The next two times are monotonic, and are 0 until the region's time is known. */
+    uint64_t remove_ms;   /* the job removes nothing before this time */
+    uint64_t remember_ms; /* the job saves the region's time again at this time */
+    int64_t leap_ms;      /* the size of the leap across the restart; 0 without a leap */
     bool has_told;        /* the leap has been logged */
 };
 
 /* ---- The table ---- */
 
-/* The command that `secret` needs now; NULL: none (any more), or no memory. `ref` is the secret's,
- * with its suffix. */
+/* Returns an owned proposal for the command that `secret` needs now. Returns NULL if it needs
+ * none, or if memory runs out. `ref` names the secret, including the suffix of its ARN. */
 typedef struct proposal *propose_fn(const struct jobs *jobs, const Redoubt__Secret *secret,
                                     Redoubt__SecretRef *ref, int64_t now_ms);
 
@@ -135,14 +136,15 @@ static void tell_trail(const struct jobs *jobs, const struct proposal *proposal,
     }
 }
 
-/* A command that did something names the secret in its result. */
+/* Counts and audits the outcome of a command. A command that has removed something has that
+ * thing's name in its result. */
 static void settle(struct jobs *jobs, const struct proposal *proposal, const char *account) {
     if (proposal->code != OK) {
         jobs->report.failed++;
     } else if (proposal->result->code == ERR_OUTDATED ||
                proposal->result->code == ERR_UNAVAILABLE) {
-        /* Its owner changed the key at the same time, or the directory has got a home elsewhere:
-           the next look sees. */
+        /* A client has changed the key meanwhile, or the identities' home has moved. The next
+         * check reads the new state. */
         jobs->report.failed++;
     } else if (proposal->result->code == ERR_NOT_PRIMARY) {
         /* The failover group's primary has moved since the scan, and the new one does the work. */
@@ -208,7 +210,7 @@ static bool read_task(void *arg, const struct due *due) {
     struct task *task = &batch->tasks[batch->n];
 
     if (!kind_is_known(due->kind)) {
-        return true; /* others see to it */
+        return true; /* other jobs handle this kind of row */
     }
     batch->n++;
     task->kind = due->kind;
@@ -229,7 +231,7 @@ static bool is_ours(const Redoubt__Groups *groups, const char *account,
     return role == GROUP_OUTSIDE || role == GROUP_PRIMARY;
 }
 
-/* Propose what the batch's rows need; false when the look is over. */
+/* Prepares the commands for the batch's rows. Returns false if a secret cannot be read. */
 static bool run_batch(struct jobs *jobs, const struct view *view, const Redoubt__Groups *groups,
                       int64_t now_ms) {
     for (size_t i = 0; i < jobs->batch.n; i++) {
@@ -248,7 +250,8 @@ static bool run_batch(struct jobs *jobs, const struct view *view, const Redoubt_
     return true;
 }
 
-/* The rows behind `after` (NULL: all), and what they need. False when the look is over. */
+/* Handles one batch of the rows after `after`, or of the first rows if `after` is NULL. Returns
+ * true if another batch should follow. */
 static bool look_behind(struct jobs *jobs, const struct due *after, int64_t now_ms) {
     struct view *view = view_new(jobs->host->engine);
     Redoubt__Groups *groups = NULL;
@@ -271,8 +274,8 @@ static bool look_behind(struct jobs *jobs, const struct due *after, int64_t now_
            node_is_leader(jobs->host->node);
 }
 
-/* Behind what is due, of which it is none. False when it has to wait: the region has not begun, or
- * this node has no root key yet. */
+/* Creates and removes the keys of session tokens. Returns false if the region has applied no
+ * command yet, or if a command of this check has failed. */
 static bool look_at_session_keys(struct jobs *jobs, int64_t now_ms) {
     const struct session_keys_maker maker = {.region = jobs->host->region,
                                              .identity_home = jobs->options.identity_home,
@@ -288,7 +291,7 @@ static bool look_at_session_keys(struct jobs *jobs, int64_t now_ms) {
     if (code == OK) {
         code = view_level(view, &level);
     }
-    if (code != OK && !is_sealed) { /* which cluster/root_key/root_key_manager tells, once */
+    if (code != OK && !is_sealed) { /* the root key manager reports a sealed node */
         LOG_ERROR("jobs.session_keys", F_STR("error", errc_sentence(code)));
     }
     submit(jobs, proposal, NULL);
@@ -296,7 +299,7 @@ static bool look_at_session_keys(struct jobs *jobs, int64_t now_ms) {
     return commit_batch(jobs) && level > 0;
 }
 
-/* One batch of KMS keys; false when there is no other. */
+/* Handles one batch of KMS keys. Returns true if another batch should follow. */
 static bool look_at_some_keys(struct jobs *jobs, int64_t now_ms) {
     struct view *view = view_new(jobs->host->engine);
     enum errc code = view == NULL ? ERR_NO_MEMORY : key_jobs_find(view, now_ms, &jobs->keys);
@@ -312,7 +315,7 @@ static bool look_at_some_keys(struct jobs *jobs, int64_t now_ms) {
     return commit_batch(jobs) && code == OK && jobs->keys.n == LIMIT_JOBS_BATCH;
 }
 
-/* Now and then: keys age in days. What failed waits as long. */
+/* KMS keys become due after days, so they are scanned only once a minute, also after a failure. */
 static void look_at_keys(struct jobs *jobs, int64_t now_ms) {
     uint64_t mono_ms = world_mono_ms(jobs->host->world);
 
@@ -388,11 +391,11 @@ static void compare_times(struct jobs *jobs, int64_t now_ms, uint64_t mono_ms) {
 
     jobs->leap_ms = has_leapt ? now_ms - last_ms : 0;
     jobs->remove_ms = has_leapt ? mono_ms + JOBS_LEAP_WAIT_MS : mono_ms;
-    /* Not before either: a restart begins the wait anew. */
+    /* The time is not saved during the wait, so a restart begins the wait again. */
     jobs->remember_ms = jobs->remove_ms;
 }
 
-/* Whether the region's time may remove anything yet. */
+/* Returns false during the wait that follows a leap of the region's time. */
 static bool may_remove(struct jobs *jobs, int64_t now_ms, bool leads) {
     const uint64_t mono_ms = world_mono_ms(jobs->host->world);
 
@@ -417,12 +420,12 @@ static bool may_remove(struct jobs *jobs, int64_t now_ms, bool leads) {
     return mono_ms >= jobs->remove_ms;
 }
 
-/* A secret that is gone is gone: by the region's time, and without one nothing is due. It is asked
- * for by those who do not lead too, whose commands need it for their dates from the moment that
- * they do.
- * To lead is enough, no read has to be confirmed: what is looked for is only proposed, its command
- * holds what it was proposed for as a precondition, and a leader that was deposed and does not know
- * it yet cannot commit. */
+/* Does everything that is due. A removal cannot be undone, so it follows the time that a majority
+ * of the nodes agrees on, and nothing is due without such a time. Followers fetch that time too,
+ * because they need it as soon as they become the leader.
+ *
+ * The leader needs no read barrier. Each command carries its preconditions, and a deposed leader
+ * cannot commit. */
 static void check(struct jobs *jobs) {
     uint64_t began_us = metric_clock_us();
     int64_t now_ms = 0;
@@ -449,8 +452,8 @@ static void check(struct jobs *jobs) {
         look_at_keys(jobs, now_ms);
         expire_sign_outs(jobs, now_ms);
     }
-    /* A region needs a session key at once. Until a leap counts, keys age by the time before it:
-     * clients' sessions may live under those that would go. */
+    /* A region needs a session key even during the wait after a leap. The keys then age by the
+     * time before the leap, because clients may still have sessions under the older keys. */
     if (leads && (!jobs->options.makes_session_keys ||
                   look_at_session_keys(jobs, removes ? now_ms : now_ms - jobs->leap_ms))) {
         jobs->has_begun = true;

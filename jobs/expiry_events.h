@@ -1,6 +1,5 @@
-/* What the leader's jobs did, as events of the service in the audit trail. By the node that
- * proposed it, when it was done: what is applied again after a start tells nobody. The jobs'
- * thread. */
+/* Writes audit events for the commands of jobs/expiry.c. Only the node that proposed a command
+ * writes its event, so a replay of the log writes none. */
 #ifndef JOBS_EXPIRY_EVENTS_H
 #define JOBS_EXPIRY_EVENTS_H
 
@@ -8,16 +7,16 @@
 #include "base/world.h"
 #include "state/commands/command.h"
 
-/* All borrowed. */
+/* All pointers are borrowed. */
 struct job_event {
     const struct world *world;
     const char *region;
-    const char *account; /* whose secret or key it is */
+    const char *account; /* the owner of the secret or key */
     enum command_type type;
-    const Redoubt__Result *result; /* of a command that was not refused */
+    const Redoubt__Result *result; /* the command must have succeeded */
 };
 
-/* Nothing for what the command did not do, and for commands that are nobody's business. */
+/* Writes nothing if the command has changed nothing, or if its type has no event. */
 void job_event_tell(struct trail *trail, const struct job_event *event);
 
 #endif

@@ -1,5 +1,4 @@
-/* What KMS keys need when their time has come: new material, or their end. For jobs/expiry.c, which
- * looks, proposes and waits. The jobs' thread. */
+/* Finds the KMS keys that must be rotated or removed, and builds the commands for jobs/expiry.c. */
 #ifndef JOBS_KEY_EXPIRY_H
 #define JOBS_KEY_EXPIRY_H
 
@@ -19,11 +18,10 @@ struct key_tasks {
     size_t n;
 };
 
-/* The keys of all accounts that need something at `now_ms`, as many as fit. Reads every
- * key. */
+/* Scans the keys of all accounts, and returns up to LIMIT_JOBS_BATCH that are due at `now_ms`. */
 MUSTCHECK enum errc key_jobs_find(const struct view *view, int64_t now_ms, struct key_tasks *ret);
-/* The command for one of them, owned by the caller; NULL: none (any more), or it cannot be made,
- * which the log tells. */
+/* Returns an owned proposal for the key. Returns NULL if the key is no longer due, or if the
+ * command cannot be built. */
 struct proposal *key_jobs_propose(const struct view *view, struct keyring *keyring,
                                   const struct key_task *task, int64_t now_ms);
 

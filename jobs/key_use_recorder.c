@@ -31,7 +31,6 @@ struct partner {
     char name[LIMIT_REGION_NAME + 1];
     uint64_t failing_since_ms;
     uint64_t waiting_since_ms;
-    struct peer_call *call; /* owned; only while a page is copied */
 };
 
 /* --- calls and commands --- */
@@ -236,7 +235,8 @@ static bool take_page(const struct service *service, struct partner *partner,
 }
 
 static void take_answer(const struct service *service, struct partner *partner,
-                        const Redoubt__AccessKeyUseHead *head, bool *ret_has_more) {
+                        const struct peer_call *call, const Redoubt__AccessKeyUseHead *head,
+                        bool *ret_has_more) {
     const Redoubt__AccessKeyUseSource *stored = access_key_use_source(head, partner->name);
     Redoubt__AccessKeyUseSource known = REDOUBT__ACCESS_KEY_USE_SOURCE__INIT;
     Redoubt__AccessKeyUses command = REDOUBT__ACCESS_KEY_USES__INIT;
@@ -246,9 +246,9 @@ static void take_answer(const struct service *service, struct partner *partner,
     known = stored != NULL ? *stored : known;
     known.region = partner->name;
     wire_memory_init(&memory, PAGE_DECODE_MAX);
-    if (peer_call_has_succeeded(partner->call)) {
-        page = redoubt__access_key_use_page__unpack(&memory.allocator, partner->call->response.len,
-                                                    partner->call->response.data);
+    if (peer_call_has_succeeded(call)) {
+        page = redoubt__access_key_use_page__unpack(&memory.allocator, call->response.len,
+                                                    call->response.data);
     }
     if (page != NULL && texts_are_equal(page->region, partner->name) &&
         take_page(service, partner, &known, page, ret_has_more)) {
@@ -277,11 +277,12 @@ static bool copy_page(struct job *job, const struct service *service, struct par
     ask.to_region = partner->name;
     ask.has_revision = true;
     ask.revision = source != NULL ? source->revision : 0;
-    partner->call = call_new(partner->name, KEY_USES_PATH, REGION_CALL_MS, &ask.base);
-    if (job_call(job, &partner->call, 1)) {
-        take_answer(service, partner, head, &has_more);
+    struct peer_call *call = call_new(partner->name, KEY_USES_PATH, REGION_CALL_MS, &ask.base);
+
+    if (job_call(job, &call, 1)) {
+        take_answer(service, partner, call, head, &has_more);
     }
-    peer_call_free(partner->call);
+    peer_call_free(call);
     redoubt__access_key_use_head__free_unpacked(head, NULL);
     return has_more;
 }
@@ -289,7 +290,7 @@ static bool copy_page(struct job *job, const struct service *service, struct par
 /* --- the jobs --- */
 
 void peer_key_uses_job(struct job *job, void *service) {
-    struct partner partner = {.call = NULL};
+    struct partner partner = {.name = ""};
     bool has_more = false;
 
     (void)snprintf(partner.name, sizeof(partner.name), "%s", job_peer(job));

@@ -31,7 +31,7 @@ struct shipper_options {
     /* Counts the calls of this node's clients, for whose sake a backlog goes slowly; NULL: none. */
     const _Atomic uint64_t *client_calls;
     struct peer_regions *regions; /* may be NULL */
-    struct scheduler *scheduler;  /* is told of changes for the watermarks; may be NULL */
+    struct scheduler *scheduler;  /* runs the job WATERMARKS; may be NULL */
     const char *identity_home;    /* borrowed; directory_follower_options.home
                                      (replication/identities/directory_follower.h) */
     /* Returns true while this node runs a rotation attempt for a secret under the prefix, which

@@ -27,7 +27,7 @@ struct sender {
     const char *peer;
     struct ship_board *board;
     unsigned away_ms;       /* the retry delay; 0 while the peer answers */
-    unsigned hello_ms;      /* the delay after the last hello; 0 once the peer has confirmed */
+    unsigned hello_ms;      /* the retry delay until the peer confirms this region; then 0 */
     uint64_t told_retry_ms; /* identifies the outage that this job has put on the board */
     int64_t shift_ms;       /* world_shift_ms before the last batch */
     /* In this version of the table of peers, no link is left that failed because the peer was
@@ -294,8 +294,8 @@ static bool rest(struct sender *sender, unsigned ms) {
             return false;
         }
         if (wakeup == JOB_HURRIED && sender->away_ms + sender->hello_ms > 0) {
-            sender->away_ms =
-                sender->away_ms != 0 ? HELLO_MS : 0; /* the next call may still fail */
+            /* The peer may need another moment, so its retry delay starts small again. */
+            sender->away_ms = sender->away_ms != 0 ? HELLO_MS : 0;
             break;
         }
         if (wakeup == JOB_WOKEN) {

@@ -26,7 +26,7 @@ enum {
 
 struct place {
     struct runner *runner;
-    bool is_given;        /* the job's */
+    bool is_given;        /* only the job changes it */
     atomic_bool has_left; /* the thread's last word */
     pthread_t thread;
     atomic_bool is_cancelled;
@@ -44,7 +44,7 @@ struct runner {
      * hold it to read `is_given`, `account` and `name`. */
     pthread_mutex_t lock;
     bool is_hurried;      /* a test waits for the job to catch up */
-    struct due_list list; /* the job's, as the next ones */
+    struct due_list list; /* only the job uses this and the remaining members */
     int rest_ms;          /* the list is not new; 0: it is */
     uint64_t watched_ms;  /* monotonic: when places were last looked through */
     struct tally tally;
@@ -459,7 +459,6 @@ void runner_job(struct job *job, void *arg) {
     }
     while (job_sleep(job, turn(runner, job))) {
     }
-    cancel_places(runner);
 }
 
 void runner_stop(struct runner *runner) {
@@ -472,7 +471,7 @@ void runner_join(struct runner *runner) {
     if (runner == NULL) {
         return;
     }
-    cancel_places(runner);
+    cancel_places(runner); /* an attempt may have begun since runner_stop */
     for (unsigned i = 0; i < runner->options.parallel; i++) {
         if (runner->places[i].is_given) {
             CHECK(pthread_join(runner->places[i].thread, NULL) == 0);

@@ -33,10 +33,10 @@ struct runner *runner_new(const struct runner_options *options);
 job_fn runner_job;
 /* Cancels the running attempts, and does not wait. Accepts NULL. Any thread may call it. */
 void runner_stop(struct runner *runner);
-/* After scheduler_join and node_stop, which answers what was proposed. Waits for the functions to
- * notice that they are cancelled; then nobody is told anything any more. Takes NULL too. */
+/* Cancels the running attempts and waits for them. Call scheduler_join and node_stop first. Accepts
+ * NULL. */
 void runner_join(struct runner *runner);
-/* Joins, unless that was done. Takes NULL too. */
+/* Calls runner_join, and frees the runner. Accepts NULL. */
 void runner_free(struct runner *runner);
 
 /* Returns true while an attempt is running for a secret of `account` whose name begins with
@@ -45,8 +45,8 @@ bool runner_is_rotating(struct runner *runner, const char *account, const char *
 /* Copies the name of a secret for which an attempt is running, or "". Any thread may call it. */
 void runner_name_running(struct runner *runner, char ret[LIMIT_NAME + 1]);
 
-/* One look, on the caller's thread: what the job does again and again. Only without the
- * job. Returns how many are under way. */
+/* Starts the rotations that are due, and returns how many are running. The job calls this in each
+ * turn. A test may call it instead of running the job. */
 unsigned runner_poll(struct runner *runner);
 
 #endif

@@ -20,7 +20,7 @@ static struct job_options options_of(const struct parts *parts) {
                    .quotas = service->quotas,
                    .trail = service->trail,
                    .interval_ms = (unsigned)parts->config->jobs_interval * 1000,
-                   /* A test needs the job to accept any jump of the clock. */
+                   /* Without the folder, the job does not pause after a jump of the test clock. */
                    .data = service->test == NULL ? service->data : NULL},
         .comparisons = {.shipper = service->shipper,
                         .interval_ms = (uint64_t)parts->config->compare_interval * 1000},

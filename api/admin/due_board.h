@@ -24,8 +24,8 @@ struct due_progress {
 
 struct due_board {
     bool rotates; /* false if [rotation] parallel is 0 */
-    _Atomic int64_t
-        key_changes; /* counts the changes of multi-Region keys that the node has stored */
+    /* The number of changes of multi-Region keys that this node has stored. */
+    _Atomic int64_t key_changes;
     /* No rotation begins until this value equals the world's shift. */
     _Atomic int64_t accepted_shift_ms;
 

@@ -1,9 +1,10 @@
 /* The view that a background job has of its own thread.
  *
- * A job is a row of jobs.def and a function of straight-line code. The function waits only in the
- * functions below. They fail once the node stops or one of the job's conditions has ended, and the
- * job must then return. The scheduler calls it again when the conditions hold again, so a job's
- * local variables last for one period of leadership. */
+ * A job is a row of jobs.def and a function of straight-line code. It waits in the functions below.
+ * They fail once the node stops or one of the job's conditions has ended, and the job must then
+ * return. The scheduler calls it again when the conditions hold again, so the local variables of a
+ * leader's job last for one period of leadership. Any other wait, such as node_confirm_leading,
+ * must end when the node stops. */
 #ifndef CLUSTER_SCHEDULER_JOB_H
 #define CLUSTER_SCHEDULER_JOB_H
 
@@ -46,10 +47,11 @@ bool job_may_continue(struct job *job);
 enum job_wakeup job_sleep(struct job *job, uint64_t ms);
 /* Waits before a retry, or to limit a rate. Only scheduler_hurry ends the wait early. */
 enum job_wakeup job_pause(struct job *job, uint64_t ms);
-/* Returns true while a request of scheduler_hurry is open that was made before the last wait
- * ended. */
+/* Returns true if somebody has called scheduler_hurry, and the job has not caught up since. A call
+ * that arrives while the job works counts only after the job's next wait. */
 bool job_is_hurried(const struct job *job);
-/* Closes those requests. The job calls this when it has found nothing left to do. */
+/* Reports that the job has found nothing left to do, which satisfies the callers that hurried it.
+ */
 void job_caught_up(struct job *job);
 
 /* Makes the calls concurrently, and waits for all of them. An element may be NULL. Returns false

@@ -141,7 +141,8 @@ static void remove_job(struct scheduler *scheduler, struct job **link) {
     free(job);
 }
 
-/* A thread that is still ending keeps its place, so a job never runs twice for one peer. */
+/* Starts the missing threads of a job, and ends those that are no longer wanted. A thread is
+ * replaced only after it has returned, so two threads never do the same work. */
 static void review_kind(struct scheduler *scheduler, struct job_kind *kind) {
     struct wanted wanted;
 

@@ -1,4 +1,4 @@
-/* An advance moves from one due time to the next (jobs/due_times.h), and runs a round at each.
+/* The test clock advances in steps, and does the due work at each step (jobs/due_times.h).
  * A single jump would miss rotation windows, and would rotate once for several periods. */
 #include "server/dev/test/clock.h"
 
