@@ -3,6 +3,9 @@
  * start, they still report their replicas in this region as InSync. Reads therefore wait until this
  * region has contacted every peer, but for at most LIMIT_CONFIRMATION_MS.
  *
+ * A region that shares its identities delays its writes too. It may have lost a failover group, of
+ * which it learns in the same exchange (replication/groups/group_discovery.h).
+ *
  * Each node checks its own state, so followers wait too. Thread-safe. */
 #ifndef API_REQUEST_REGIONS_H
 #define API_REQUEST_REGIONS_H

@@ -632,14 +632,17 @@ static bool is_to_be_noted(const struct request *request) {
            !node_lacks_room(request->service->node);
 }
 
-/* See request_regions.h. A stale read does not wait. */
-static bool waits_for_regions(const struct request *request) {
+bool request_waits_for_regions(const struct request *request) {
     const struct service *service = request->service;
+    const bool is_concerned =
+        request->op->class == OP_WRITE
+            ? service->identity_home != NULL &&
+                  (aws_service_has_secrets(request->op->service) || changes_identities(request))
+            : aws_service_has_secrets(request->op->service) && !request->op->stateless &&
+                  !request->context.stale;
 
-    return aws_service_has_secrets(request->op->service) && !request->op->stateless &&
-           !request->context.stale &&
-           !confirmation_is_over(service->confirmation, service->engine, service->regions,
-                                 service->world);
+    return is_concerned && !confirmation_is_over(service->confirmation, service->engine,
+                                                 service->regions, service->world);
 }
 
 enum step_result request_end_read(struct request *request) {
@@ -682,7 +685,7 @@ enum step_result step_run(struct request *request) {
     enum step_result result;
     struct view *view;
 
-    if (waits_for_regions(request)) {
+    if (request_waits_for_regions(request)) {
         return request_pause(request, AT_RUN);
     }
     /* The groups may have changed while the request has waited for its read barrier. */

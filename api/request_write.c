@@ -170,6 +170,9 @@ enum step_result step_prepare(struct request *request) {
     enum step_result result;
     enum errc code;
 
+    if (request_waits_for_regions(request)) {
+        return request_pause(request, AT_PREPARE);
+    }
     if (!request_is_written_here(request, &result)) {
         return result;
     }

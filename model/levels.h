@@ -68,6 +68,8 @@ enum {
     LEVEL_OF_PLAIN_PROMOTIONS = 12,
     /* The id of a recorded use can also be the directory name of a role. */
     LEVEL_OF_ROLE_USES = 12,
+    /* A failover group tells a restart from a restore, and takes back a voter that has lost it. */
+    LEVEL_OF_TRUSTED_RESTARTS = 12,
 };
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/wipe.h"
 #include "net/peer_regions.h"
+#include "replication/groups/group_discovery.h"
 #include "replication/groups/group_inbound.h"
 #include "replication/inbound_check.h"
 #include "replication/wire.h"
@@ -555,6 +556,9 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
     if (code != OK) {
         return err_default(err, code);
     }
+    if (work->context->wants_groups != NULL) {
+        *work->context->wants_groups = work->wire->wants_groups && work->context->is_trusted;
+    }
     work->keeps_overwritten = region_level >= LEVEL_OF_OVERWRITTEN;
     work->takes_epochs = region_level >= LEVEL_OF_GROUPS;
     work->takes_replica_keys = region_level >= LEVEL_OF_REPLICA_KEYS;
@@ -628,8 +632,12 @@ enum errc inbound_answer(const struct inbound_context *context, const Redoubt__R
     if (code == OK && context->peer_region != NULL) {
         code = standing_load(view, context->peer_region, &answer.standing);
     }
+    if (code == OK && context->wants_groups != NULL && *context->wants_groups) {
+        code = group_discovery_answer(view, context->peer_region, out);
+    }
     view_free(view);
     if (code != OK) {
+        redoubt__standing__free_unpacked(answer.standing, NULL);
         return code;
     }
     answer.has_level = true;

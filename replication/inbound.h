@@ -27,6 +27,7 @@ struct inbound_context {
     bool keeps_names;        /* whatever the sender forces, a standalone secret here stays */
     bool is_trusted;         /* the sender shares the identities, and may be in failover groups */
     struct page_position *position; /* may be NULL; inbound_prepare sets it for a group's message */
+    bool *wants_groups; /* may be NULL; inbound_prepare sets it, and inbound_answer reads it */
 };
 
 /* Make a proposal of a batch. *ret_prerequisite: the proposal only creates a key that is missing,

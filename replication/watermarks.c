@@ -5,6 +5,7 @@
 #include "base/shifted_world.h"
 #include "cluster/raft/confirm_leading.h"
 #include "cluster/raft/transport/member.h"
+#include "replication/groups/group_discovery.h"
 #include "replication/ship_board.h"
 #include "replication/standing.h"
 #include "replication/wire.h"
@@ -34,6 +35,7 @@ struct sender {
      * unknown. Failed links, of which there may be many, need not be read until the table changes.
      */
     unsigned tried_version;
+    bool knows_groups; /* the peer has said in which failover groups this region is a voter */
 };
 
 /* The state of one pass over the outbox. */
@@ -161,6 +163,13 @@ static void write_addresses(const struct node *node, struct buf *out) {
     }
 }
 
+static bool wants_groups(const struct sender *sender) {
+    const struct job_host *host = sender->host;
+
+    return !sender->knows_groups && host->shares_identities &&
+           !peer_regions_is_isolated(host->regions, sender->peer);
+}
+
 /* Returns an owned call, or NULL. While the links to the peer may be untrue, it has no watermark.
  */
 static struct peer_call *new_call(const struct sender *sender,
@@ -178,6 +187,9 @@ static struct peer_call *new_call(const struct sender *sender,
                         is_confirmed ? complete : &nothing);
         code = standing_write(view, sender->peer, &call->body);
         write_addresses(sender->host->node, &call->body);
+        if (wants_groups(sender)) {
+            group_discovery_ask(&call->body);
+        }
     }
     view_free(view);
     if (code != OK || call->body.failed) {
@@ -267,6 +279,9 @@ static unsigned send_batch(struct sender *sender) {
         rest_ms = sender->away_ms;
     } else {
         end_outage(sender);
+        if (wants_groups(sender)) {
+            sender->knows_groups = group_discovery_join(sender->job, &call->response);
+        }
         record_response(sender, &call->response);
         rest_ms = is_hello               ? sender->hello_ms
                   : was_away             ? 0

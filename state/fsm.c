@@ -200,8 +200,9 @@ static void apply_commands(struct fsm *fsm, uint64_t index, const struct core_en
     unsigned place = 0;
 
     while (at < entry->len) {
-        struct apply_context context = {
-            .region = fsm->region, .level = region_level(fsm), .seq = index << 16 | place};
+        struct apply_context context = {.region = fsm->region,
+                                        .level = region_level(fsm),
+                                        .seq = index << SEQ_PLACE_BITS | place};
         Redoubt__Result *result = NULL;
         size_t used = 0;
         enum errc code;
@@ -240,7 +241,10 @@ static void open_term(struct fsm *fsm, uint64_t index, const struct core_entry *
         life_begin(fsm->txn, index, &life);
         CHECK(learn_life(fsm) == OK);
     }
-    groups_begin_term(fsm->txn, entry->term, fsm->revisions, is_new_life);
+    groups_begin_term(fsm->txn, entry->term, fsm->revisions,
+                      !is_new_life                          ? TERM_AFTER_ELECTION
+                      : core_life_is_restored(&life, index) ? TERM_AFTER_RESTORE
+                                                            : TERM_AFTER_RESTART);
 }
 
 /* The region's name is a constant of the state once its first command was applied; its level

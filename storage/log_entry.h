@@ -32,6 +32,12 @@ struct core_life {
     uint64_t since;   /* from this index on, the log may differ from that of earlier incarnations */
 };
 
+/* Returns true if `backup restore` or `node recover` has preceded the incarnation, whose barrier is
+ * at `index`. Both replace the configuration, so the log differs before the barrier. */
+static inline bool core_life_is_restored(const struct core_life *life, uint64_t index) {
+    return life->since < index;
+}
+
 /* A barrier holds the three members of struct core_life in little-endian order, or zeros. */
 enum { CORE_BARRIER_SIZE = 24 };
 

@@ -30,6 +30,7 @@ struct delivery {
     bool is_prerequisite;
     unsigned prerequisites;
     struct page_position position;
+    bool wants_groups;
     uint64_t held_until_ms;
     uint64_t deadline_ms;
     struct peer_call *call;
@@ -64,7 +65,7 @@ static void delivery_overdue(struct waiter *waiter) {
     delivery_fail(CONTAINER_OF(waiter, struct delivery, waiter), ERR_OUTCOME_UNKNOWN);
 }
 
-static struct inbound_context context_of(const struct delivery *delivery) {
+static struct inbound_context context_of(struct delivery *delivery) {
     const struct service *service = delivery->waiter.service;
 
     return (struct inbound_context){
@@ -75,6 +76,7 @@ static struct inbound_context context_of(const struct delivery *delivery) {
         .keeps_names = service->keeps_names,
         .is_trusted = service->identity_home != NULL &&
                       !peer_regions_is_isolated(service->regions, delivery->region),
+        .wants_groups = &delivery->wants_groups,
         .world = service->world};
 }
 

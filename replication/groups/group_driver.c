@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/shifted_world.h"
+#include "base/text.h"
 #include "replication/groups/group_lane.h"
 #include "state/commands/groups/group_step.h"
 #include "storage/engine/key.h"
@@ -178,7 +179,9 @@ static bool plan_as_member(struct group_message *message) {
         return strcmp(group->epoch->region, message->region) == 0 && !to->has_left;
     }
     if (group_is_sought_by(group, message->region)) {
-        return !to->has_answered || (!to->has_left && !group_peer_agrees(group, to));
+        /* A member that has restarted counts as soon as it reports that it is confirmed. */
+        return !to->has_answered || texts_are_equal(message->log->heir, to->region) ||
+               (!to->has_left && (!group_peer_agrees(group, to) || !to->is_confirmed));
     }
     if (group_is_sought_by(group, to->region) && !to->has_left &&
         !(group_peer_agrees(group, to) && to->has_pulled)) {

@@ -420,6 +420,7 @@ enum errc group_message_write(const struct group_message *message,
                             .page = REDOUBT__GROUP_PAGE__INIT};
     Redoubt__WireBatch batch = REDOUBT__WIRE_BATCH__INIT;
     struct group_report report;
+    uint64_t applied = 0;
     enum errc code = OK;
 
     wire_write_head(out, message->region, message->to->region, &unsaid);
@@ -431,6 +432,8 @@ enum errc group_message_write(const struct group_message *message,
     forget_hints(&writer);
     group_report_init(&report, message->group, message->log, message->region, message->head,
                       message->to->region, message->to);
+    code = code == OK ? view_applied(message->view, &applied) : code;
+    group_report_add_moments(&report, message->group, message->log, applied, NULL);
     batch.group = &report.message;
     return code == OK && !wire_append(out, &batch.base) ? ERR_NO_MEMORY : code;
 }

@@ -136,6 +136,11 @@ static void print_options(const json_t *group) {
           member_is(group, "reads", "linearizable") ? " --reads linearizable" : "");
 }
 
+static void print_restarts(const json_t *group) {
+    print(stdout, "A member that restarts counts again when %s answered it.\n",
+          member_bool(group, "trusts_restarts") ? "a majority has" : "all other members have");
+}
+
 static void print_majority(struct cli *cli, const json_t *group) {
     const int64_t spare = member_int(group, "spare_members");
     char many[COUNT_TEXT];
@@ -182,6 +187,9 @@ static void print_group(struct cli *cli, const json_t *group) {
     print_options(group);
     if (member_is(group, "acks", "majority")) {
         print_majority(cli, group);
+        if (!member_bool(group, "trusts_restarts")) {
+            print_restarts(group);
+        }
     }
     if (member_get(group, "moving_to") != NULL) {
         cli_sentence(cli, "{moving_to} is taking over.", group);
@@ -323,6 +331,9 @@ static enum errc change_group(struct cli *cli, const char *operation, json_t **r
     if (arg_on(cli, "no-automatic")) {
         member_set(cli->request, "automatic", json_false());
     }
+    if (arg_on(cli, "no-trust-restarts")) {
+        member_set(cli->request, "trusts_restarts", json_false());
+    }
     member_set_text(cli->request, "how", "dry-run");
     enum errc code = server_retry(&cli->server, operation, cli->request, ret, err);
     const uint64_t obstacles = (uint64_t)member_int(*ret, "obstacle_count");
@@ -396,6 +407,9 @@ static void print_update(struct cli *cli, const json_t *answer) {
     if (has_options(cli)) {
         print(stdout, "Changed the group %s. ", member_text(answer, "group"));
         print_options(answer);
+    }
+    if (member_get(cli->request, "trusts_restarts") != NULL) {
+        print_restarts(cli->request);
     }
     json_array_foreach(member_get(answer, "turned_off"), i, option) {
         print(stdout, strcmp(json_string_value(option), "automatic") == 0
@@ -506,6 +520,11 @@ const struct command failover_group_commands[] = {
                       .member = "add_region", .group = 1),
                   OPT(ARG_REGION, "remove-region", "REGION", "Remove a member",
                       .member = "remove_region", .group = 1),
+                  OPT_SWITCH("trust-restarts",
+                             "Count a restarted member when a majority has answered it",
+                             .member = "trusts_restarts", .group = 3),
+                  OPT_SWITCH("no-trust-restarts",
+                             "Count it only when all other members have answered it", .group = 3),
                   OPT_OPTIONS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
      .example = "apps --acks majority --automatic\napps --add-region ap-south-1\napps --map-key "
                 "us-east-1=alias/a,eu-west-1=alias/b",

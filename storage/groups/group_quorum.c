@@ -40,6 +40,20 @@ bool group_is_recovering(const Redoubt__Group *group, const Redoubt__GroupLog *l
     return log->is_recovering || !group->is_confirmed;
 }
 
+bool group_is_answered_by_all(const Redoubt__GroupLog *log) {
+    for (size_t i = 0; i < log->n_peers; i++) {
+        if (!log->peers[i]->has_answered) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool group_knows_promises(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
+    return group_is_answered_by_all(log) ||
+           (!log->is_recovering && (group->is_confirmed || !group->config->trusts_restarts));
+}
+
 Redoubt__GroupEpoch *epoch_of_stamp(Redoubt__GroupBranch *const *history, size_t n,
                                     uint64_t stamp) {
     while (n > 1 && history[n - 1]->fork >= stamp) {

@@ -26,6 +26,11 @@ bool group_peer_counts(const Redoubt__Group *group, const Redoubt__GroupPeer *pe
 /* Returns true if this region may have forgotten a promise or a change in a restore. */
 bool group_is_recovering(const Redoubt__Group *group, const Redoubt__GroupLog *log);
 
+/* Returns true if every other member has answered this region since it restarted. */
+bool group_is_answered_by_all(const Redoubt__GroupLog *log);
+/* Returns true if this region cannot have forgotten a promise, so that its receipts count. */
+bool group_knows_promises(const Redoubt__Group *group, const Redoubt__GroupLog *log);
+
 /* Returns the epoch to which a stamp belongs in a history, or NULL if the history is empty. */
 Redoubt__GroupEpoch *epoch_of_stamp(Redoubt__GroupBranch *const *history, size_t n, uint64_t stamp);
 /* Compares like strcmp. NULL is lower than every ballot. */

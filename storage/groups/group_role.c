@@ -134,15 +134,18 @@ bool group_has_waited(int64_t since_ms, int64_t now_ms, int64_t wait_ms) {
 }
 
 /* Returns true for an existing secret without a stamp that is about to be adopted: the primary's
- * own secret, or another member's replica of it. */
+ * own secret, or another member's replica of it. A returning voter may have been that primary. */
 static bool is_to_be_adopted(const Redoubt__Group *group, bool is_primary,
                              const Redoubt__Secret *secret) {
     if (group->is_leaving || secret->account_origin != NULL) {
         return false;
     }
+    if (group->is_returning && secret->replica_of == NULL) {
+        return true;
+    }
     return secret->replica_of == NULL
                ? is_primary
-               : !is_primary &&
+               : (!is_primary || group->is_returning) &&
                      group_find_member(group->config, secret->replica_of->region) != NULL;
 }
 

@@ -432,6 +432,8 @@ static bool is_repetition(struct task *task, const Redoubt__Group *other) {
     wanted.members = other->config->members;
     wanted.version = other->config->version;
     wanted.created_ms = other->config->created_ms;
+    wanted.has_trusts_restarts = other->config->has_trusts_restarts;
+    wanted.trusts_restarts = other->config->trusts_restarts;
     const char *asked = is_equal ? op_pack(task->arena, &wanted.base) : NULL;
     const char *stored = op_pack(task->arena, &other->config->base);
     return asked != NULL && stored != NULL && strcmp(asked, stored) == 0;

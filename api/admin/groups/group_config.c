@@ -21,12 +21,14 @@ enum {
 #define MEMBER_IN(X)                                                                               \
     IN_TEXT(X, add_region, F_NONE, LIMIT_REGION_NAME)                                              \
     IN_TEXT(X, remove_region, F_NONE, LIMIT_REGION_NAME)
+#define RESTARTS_IN(X) OP_PLAIN(X, BOOL, trusts_restarts, "trusts_restarts")
 #define CREATE_IN(X)                                                                               \
     IN_GROUP(X, F_REQ) NEW_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
 #define UPDATE_IN(X)                                                                               \
-    IN_GROUP(X, F_REQ) MEMBER_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
+    IN_GROUP(X, F_REQ)                                                                             \
+    MEMBER_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) RESTARTS_IN(X) IN_HOW(X, F_NONE)
 #define DELETE_IN(X) IN_GROUP(X, F_REQ) IN_FORCE(X)
-#define IN(X)        CREATE_IN(X) MEMBER_IN(X) IN_FORCE(X)
+#define IN(X)        CREATE_IN(X) MEMBER_IN(X) RESTARTS_IN(X) IN_FORCE(X)
 DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(create, CREATE_IN)
 OP_IN_SUBSET(update, UPDATE_IN)
@@ -409,6 +411,8 @@ static enum errc create_group(struct task *task) {
     config->prefix = op_lend(in->prefix);
     FIELD_SET(config, version, 1);
     FIELD_SET(config, created_ms, task->context->now_ms);
+    config->has_trusts_restarts = config->trusts_restarts =
+        task_status(task)->level >= LEVEL_OF_TRUSTED_RESTARTS;
     while (code == OK && regions != NULL) {
         code = add_member(task, config, strsep(&regions, ","));
     }
@@ -578,6 +582,11 @@ static enum errc update_surveyed(struct task *task) {
     } else if (in->remove_region[0] != '\0') {
         code = remove_member(task, checks->config, in->remove_region);
     }
+    if (code == OK && in->trusts_restarts.present) {
+        checks->config->has_trusts_restarts = checks->config->trusts_restarts =
+            in->trusts_restarts.value;
+        code = task_require_level(task, LEVEL_OF_TRUSTED_RESTARTS, "--trust-restarts");
+    }
     code = code == OK ? complete_config(task, checks->config) : code;
     code = code == OK ? check_new_options(task) : code;
     if (code != OK) {
@@ -608,7 +617,7 @@ static enum errc check_update(struct task *task) {
     const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0');
 
     if (members > 1 || (members == 0 && in->keys[0] == '\0' && in->functions[0] == '\0' &&
-                        !group_options_are_given(&options))) {
+                        !in->trusts_restarts.present && !group_options_are_given(&options))) {
         return err_set(
             task->err, ERR_INVALID_PARAMETER,
             "An update adds one region, removes one region, or changes mappings or options.");

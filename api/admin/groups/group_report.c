@@ -39,7 +39,8 @@ OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
     OUT_MEMBER(X, STR, prefix)                                                                     \
     OUT_MEMBER(X, STR, primary)                                                                    \
     OUT_MEMBER(X, INT, epoch)                                                                      \
-    OUT_MEMBER(X, STR, regions) OUT_MEMBER(X, BOOL, is_leaving) GROUP_OPTIONS_OUT(X)
+    OUT_MEMBER(X, STR, regions)                                                                    \
+    OUT_MEMBER(X, BOOL, is_leaving) GROUP_OPTIONS_OUT(X) OUT_MEMBER(X, BOOL, trusts_restarts)
 #define MAJORITY(X)                                                                                \
     OUT_MEMBER(X, BOOL, has_majority)                                                              \
     OUT_MEMBER(X, INT, spare_members) OUT_MEMBER(X, BOOL, can_fail_over)
@@ -77,6 +78,7 @@ static struct part summary_of(struct task *task, const Redoubt__Group *group) {
                          .epoch = op_int((int64_t)group->epoch->number),
                          .regions = task_keep_text(task, &regions),
                          .is_leaving = op_bool(group->is_leaving),
+                         .trusts_restarts = op_bool(config->trusts_restarts),
                          GROUP_OPTIONS_OF(config)};
 }
 

@@ -418,12 +418,11 @@ struct group_votes group_survey_votes(const struct group_survey *survey,
         if (!config->members[i]->is_joining && state->group != NULL && state->group->has_copy &&
             !state->group->is_leaving &&
             (primary == NULL || !group_survey_is_cut_off(primary, state->region))) {
-            group_votes_add(
-                &votes,
-                (struct group_voter){.awaits_answers = state->log->is_recovering &&
-                                                       !group_is_answered_by_all(state->log),
-                                     .is_recovering = group_is_recovering(state->group, state->log),
-                                     .has_failures = state->log->failed > 0});
+            group_votes_add(&votes,
+                            (struct group_voter){
+                                .awaits_answers = !group_knows_promises(state->group, state->log),
+                                .is_recovering = group_is_recovering(state->group, state->log),
+                                .has_failures = state->log->failed > 0});
         }
     }
     return votes;

@@ -167,6 +167,8 @@ static enum errc cut_log(struct core *core, uint64_t first) {
 
 /* Whoever goes on alone with a log (node_force_single) has changed its configuration in a term of
  * its own. What was not known to be committed before may be something else in the log that is lost.
+ * A restored backup (node_begin_restored) has no entries, and a new configuration at its last
+ * index.
  */
 static uint64_t new_life_since(const struct core *core) {
     const uint64_t last = core_log_last(&core->log);
@@ -174,6 +176,9 @@ static uint64_t new_life_since(const struct core *core) {
     const bool is_forced =
         entry != NULL && entry->type == CORE_CHANGE && core_term_at(core, last - 1) != entry->term;
 
+    if (entry == NULL && last > 0 && core->snapshot.configuration_index == last) {
+        return last;
+    }
     return is_forced ? core->found + 1 : last + 1;
 }
 

@@ -19,6 +19,7 @@ static void reset_cursors(struct group_work *work) {
     const uint64_t start =
         group_is_sought_by(work->group, work->context->region) ? group_whole(log) : log->complete;
 
+    text_set(&work->log->heir, NULL);
     for (size_t i = 0; i < log->n_peers; i++) {
         FIELD_SET(log->peers[i], received, start);
         FIELD_SET(log->peers[i], is_pulled, false);
@@ -82,11 +83,13 @@ static void seek_next_round(struct group_work *work) {
     }
 }
 
-static void restart(struct group_work *work) {
+void group_restart(struct group_work *work, bool is_restored) {
+    const bool is_trusted = !is_restored && group_trusts_restarts(work);
+
     stop_leading(work);
     FIELD_SET(work->group, is_confirmed, false);
     FIELD_SET(work->log, life, work->context->revisions);
-    work->log->is_recovering = group_log_has_majorities(work->log);
+    work->log->is_recovering |= !is_trusted && group_log_has_majorities(work->log);
     FIELD_SET(work->log, waiting_ms, 0);
     for (size_t i = 0; i < work->log->n_peers; i++) {
         FIELD_SET(work->log->peers[i], has_answered, false);
@@ -124,8 +127,38 @@ void group_end_recovery(struct group_work *work, const Redoubt__GroupPage *page)
 
     if (page->has_life && page->life == log->life && log->pending == 0 &&
         (group_is_answered_by_all(log) || (self != NULL && self->is_joining))) {
+        if (log->is_recovering && work->context->level >= LEVEL_OF_TRUSTED_RESTARTS) {
+            FIELD_SET(log, is_unchecked, !group_is_answered_by_all(log));
+        }
         log->is_recovering = false;
     }
+}
+
+void group_epoch_rise_above(Redoubt__GroupEpoch *epoch, const Redoubt__GroupEpoch *other) {
+    if (other != NULL && epoch->number <= other->number) {
+        epoch->number = other->number + 1;
+    }
+    if (other != NULL && epoch->began_ms <= other->began_ms) {
+        epoch->began_ms = other->began_ms + 1;
+    }
+}
+
+Redoubt__GroupEpoch group_next_epoch(const struct group_work *work, const char *region) {
+    Redoubt__GroupEpoch epoch = REDOUBT__GROUP_EPOCH__INIT;
+    const Redoubt__GroupLog *log = work->log;
+    int64_t latest_ms = 0;
+
+    epoch.region = (char *)(uintptr_t)region;
+    if (work->group != NULL) {
+        latest_ms = log->declined != NULL && log->declined->began_ms > log->offered_ms
+                        ? log->declined->began_ms
+                        : log->offered_ms;
+    }
+    FIELD_SET(&epoch, number, 1);
+    FIELD_SET(&epoch, began_ms,
+              work->context->now_ms > latest_ms ? work->context->now_ms : latest_ms + 1);
+    group_epoch_rise_above(&epoch, work->group != NULL ? work->group->promised : NULL);
+    return epoch;
 }
 
 void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
@@ -136,6 +169,7 @@ void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
     group_epoch_set(&work->group->promised, epoch);
     if (strcmp(epoch->region, work->context->region) == 0 &&
         epoch->life != work->context->revisions) {
+        work->log->is_recovering |= group_trusts_restarts(work); /* it has forgotten a candidacy */
         seek_next_round(work);
     }
     reset_cursors(work);
@@ -255,7 +289,8 @@ static void resume_recovery(struct group_work *work, const Redoubt__GroupEpoch *
     Redoubt__GroupLog *log = work->log;
 
     if (!group->config->acks_majority || !group_log_has_majorities(log) ||
-        group_epochs_share_reign(group->epoch, epoch)) {
+        group_epochs_share_reign(group->epoch, epoch) ||
+        (group_trusts_restarts(work) && !log->is_unchecked)) {
         return;
     }
     for (size_t i = 0; i < log->n_peers; i++) {
@@ -324,18 +359,33 @@ static void change_leader(struct group_work *work) {
     }
 }
 
-void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, bool is_new_life) {
+static void begin_term(struct group_work *work, uint64_t term, enum term_origin origin) {
+    if (origin == TERM_AFTER_ELECTION && term <= work->log->term) {
+        return;
+    }
+    FIELD_SET(work->log, term, term);
+    if (origin == TERM_AFTER_ELECTION) {
+        change_leader(work);
+    } else {
+        group_restart(work, origin == TERM_AFTER_RESTORE);
+    }
+    group_work_save(work);
+}
+
+void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, enum term_origin origin) {
     AUTO(groups_release) Redoubt__Groups *groups = state_groups(txn);
 
-    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
-        const struct apply_context context = {.region = groups->region, .revisions = life};
+    if (groups == NULL) {
+        return;
+    }
+    struct apply_context context = {.region = groups->region, .revisions = life};
+
+    CHECK(view_level(txn_view(txn), &context.level) == OK);
+    for (size_t i = 0; i < groups->n_items; i++) {
         AUTO(group_work_fini)
         struct group_work work = group_work_open(txn, &context, groups->items[i]->id);
-        if (is_new_life || term > work.log->term) {
-            FIELD_SET(work.log, term, term);
-            (is_new_life ? restart : change_leader)(&work);
-            group_work_save(&work);
-        }
+
+        begin_term(&work, term, origin);
     }
 }
 
@@ -436,11 +486,28 @@ static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupL
                                            : has_all || votes >= group_majority(group->config);
 }
 
-bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
-                         const char *region, int64_t now_ms) {
+/* With --acks 1, a primary goes on after a restart when it has the last pages of a majority. If it
+ * and all these members were restored, any other voter may have a later backup. */
+static bool may_resume(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
+    bool needs_all = group->config->trusts_restarts && log->is_recovering;
     size_t votes = 0;
 
-    if (!group_is_sought_by(group, region) || !group->has_copy || group->has_rewind_to) {
+    for (size_t i = 0; i < log->n_peers; i++) {
+        const Redoubt__GroupPeer *peer = log->peers[i];
+
+        if (peer->is_pulled && (group_peer_is_voter(group, peer) || peer->is_returning)) {
+            votes++;
+            needs_all = needs_all && peer->is_recovering;
+        }
+    }
+    return needs_all ? votes + 1 >= group_count_voters(group->config)
+                     : is_majority(group->config, votes);
+}
+
+bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                         const char *region, int64_t now_ms) {
+    if (!group_is_sought_by(group, region) || !group->has_copy || group->has_rewind_to ||
+        log->heir != NULL) {
         return false;
     }
     if (group_needs_quorum(group, log)) {
@@ -450,18 +517,8 @@ bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *l
         if (candidate_awaits(group, log, log->peers[i], now_ms)) {
             return false;
         }
-        votes += log->peers[i]->is_pulled && group_peer_is_voter(group, log->peers[i]) ? 1 : 0;
     }
-    return !log->needs_majority || is_majority(group->config, votes);
-}
-
-bool group_is_answered_by_all(const Redoubt__GroupLog *log) {
-    for (size_t i = 0; i < log->n_peers; i++) {
-        if (!log->peers[i]->has_answered) {
-            return false;
-        }
-    }
-    return true;
+    return !log->needs_majority || may_resume(group, log);
 }
 
 bool group_may_confirm(const Redoubt__Group *group, const Redoubt__GroupLog *log, int64_t now_ms) {

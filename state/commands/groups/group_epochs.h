@@ -8,9 +8,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Tells all groups that a Raft leader has begun `term` in the life `life`. A new life makes this
- * region unconfirmed. */
-void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, bool is_new_life);
+/* A restart of all nodes and a restore both begin a new life. */
+enum term_origin { TERM_AFTER_ELECTION, TERM_AFTER_RESTART, TERM_AFTER_RESTORE };
+
+/* Tells all groups that a Raft leader has begun `term` in the life `life`. */
+void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, enum term_origin origin);
+
+/* Makes this region unconfirmed, and perhaps recovering. A primary becomes a candidate. */
+void group_restart(struct group_work *work, bool is_restored);
+
+/* Returns an epoch of `region` above all that this region knows. The epoch borrows `region`. */
+Redoubt__GroupEpoch group_next_epoch(const struct group_work *work, const char *region);
+/* Raises the number and the time of `epoch` above those of `other`, which may be NULL. */
+void group_epoch_rise_above(Redoubt__GroupEpoch *epoch, const Redoubt__GroupEpoch *other);
 
 /* Raises the promise to `epoch`, if that is higher. */
 void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch);
@@ -40,7 +50,6 @@ void group_leave(struct group_work *work);
 bool group_needs_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *log);
 bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                          const char *region, int64_t now_ms);
-bool group_is_answered_by_all(const Redoubt__GroupLog *log);
 bool group_may_confirm(const Redoubt__Group *group, const Redoubt__GroupLog *log, int64_t now_ms);
 
 #endif

@@ -4,6 +4,7 @@
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_items.h"
 #include "state/commands/groups/group_majority.h"
+#include "state/commands/groups/group_recovery.h"
 #include "state/commands/groups/group_report.h"
 #include "state/commands/groups/group_step.h"
 #include "state/commands/groups/group_valid.h"
@@ -61,12 +62,28 @@ static void peer_update(const struct group_work *work, Redoubt__GroupPeer *peer,
     FIELD_SET(peer, is_pulled, former.is_pulled);
     FIELD_SET(peer, is_skipped, former.is_skipped);
     text_set(&peer->suspects_received, former.suspects_received);
+    if (work->context->level >= LEVEL_OF_TRUSTED_RESTARTS &&
+        group_moment_is_later(former.moment, peer->moment)) {
+        copy->moment = peer->moment;
+        peer->moment = former.moment;
+    }
     /* A restored member sends from an older log, in which the candidate's cursor is not valid. */
     if (peer->life != former.life && group_is_sought_by(work->group, work->context->region)) {
         FIELD_SET(peer, received, group_whole(work->log));
         text_set(&peer->suspects_received, NULL);
+        peer->is_pulled = peer->is_pulled && !group_trusts_restarts(work);
     }
     redoubt__group_peer__free_unpacked(copy, NULL);
+}
+
+/* Returns true for a report that was under way while its sender restarted, and perhaps lost what it
+ * reports. A restore with a wrong clock can lower the life too, so the rule ends after a silence.
+ */
+static bool is_from_former_life(const struct group_work *work, const Redoubt__GroupPeer *peer,
+                                const Redoubt__GroupPeer *told) {
+    return group_trusts_restarts(work) && told->has_life && told->life < peer->life &&
+           peer->heard_ms != 0 &&
+           !group_has_waited(peer->heard_ms, work->context->now_ms, LIMIT_GROUP_SILENCE_MS);
 }
 
 /* Only a committed refusal by the target lifts the fence. */
@@ -90,6 +107,17 @@ static void answer_refusal(const struct group_work *work, uint64_t id, const cha
     result->group_report = message_copy(&report.message.base);
 }
 
+/* Returns true if the group counts on this region, which has lost it. */
+static bool is_return(const struct group_work *work, const Redoubt__GroupConfig *config) {
+    return work->context->level >= LEVEL_OF_TRUSTED_RESTARTS &&
+           group_has_voter(config, work->context->region);
+}
+
+static bool is_primary(const Redoubt__GroupPeer *peer) {
+    return strcmp(peer->epoch->region, peer->region) == 0 &&
+           group_epoch_compare(peer->epoch, peer->promised) == 0;
+}
+
 /* Returns why this region does not join the group of an unknown id, or NULL if it does. */
 static const char *join_refusal(const struct group_work *work, const Redoubt__GroupReport *report) {
     const Redoubt__GroupPeer *sender = report->self;
@@ -97,8 +125,7 @@ static const char *join_refusal(const struct group_work *work, const Redoubt__Gr
 
     if (config == NULL || config->is_deleted || sender->refusal != NULL || sender->has_left ||
         group_find_member(config, work->context->region) == NULL ||
-        strcmp(sender->epoch->region, sender->region) != 0 ||
-        group_epoch_compare(sender->epoch, sender->promised) != 0) {
+        !(is_primary(sender) || is_return(work, config))) {
         return "The region does not know the group.";
     }
     if (groups_find_overlap(work->groups, config) != NULL) {
@@ -141,8 +168,19 @@ static void group_join(struct group_work *work, const Redoubt__GroupReport *repo
     } else {
         group_work_add(work, report->id, report->config, report->self->epoch);
         group_adopt_history(work, report->history, report->n_history);
+        if (is_return(work, report->config)) {
+            group_return(work);
+        }
         group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_SURVEY);
     }
+}
+
+/* A candidate without a copy has nothing to continue from. */
+static void pass_on_candidacy(struct group_work *work, const Redoubt__GroupPeer *peer) {
+    if (!work->group->has_copy) {
+        group_yield(work, peer);
+    }
+    group_inherit(work, peer);
 }
 
 static void hear_message(struct group_work *work, Redoubt__GroupPeer *peer,
@@ -213,6 +251,9 @@ static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
         return false;
     }
     if (!group_apply_items(work, receive->items, receive->n_items, is_from_primary)) {
+        if (log->failed > 0) {
+            group_yield(work, peer);
+        }
         return false;
     }
     FIELD_SET(peer, received, page->through > peer->received ? page->through : peer->received);
@@ -233,6 +274,7 @@ static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
     }
     FIELD_SET(peer, is_pulled, !is_from_primary);
     FIELD_SET(group, has_copy, group->has_copy || (is_from_primary && log->pending == log->failed));
+    group->has_is_returning = group->is_returning = group->is_returning && !group->has_copy;
     if (is_from_primary) {
         group_end_recovery(work, page);
     }
@@ -299,16 +341,21 @@ void group_receive_apply(struct txn *txn, const struct apply_context *context,
     group_prolong_pull(&work, command->from_region);
     group_advance(&work); /* a short rewind or survey ends in time for the page */
     peer = group_peer(work.log, command->from_region);
-    if (peer != NULL) {
+    if (peer != NULL && !is_from_former_life(&work, peer, report->self)) {
         hear_message(&work, peer, report);
         is_applied = group_apply_page(&work, peer, command);
         hear_refusal(&work, report);
+        pass_on_candidacy(&work, peer);
     }
     if (group_may_take_over(work.group, work.log, context->region, context->now_ms)) {
         group_advance(&work);
     }
     group_report_init(&answer, work.group, work.log, context->region,
                       state_group_head(txn, report->id), command->from_region, report->self);
+    if (context->level >= LEVEL_OF_TRUSTED_RESTARTS) {
+        group_report_add_moments(&answer, work.group, work.log, context->seq >> SEQ_PLACE_BITS,
+                                 peer);
+    }
     result->group_report = message_copy(&answer.message.base);
     /* Until the end of the log, the following pages bring most of the pending names anyway. */
     if (is_applied && command->page->is_last && work.log->pending > 0) {
@@ -353,10 +400,16 @@ static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
     const Redoubt__GroupConfig *config = work->group->config;
     Redoubt__GroupMember *member = group_find_member(config, peer->region);
 
+    if (!peer->has_answered && answered->report->self->refusal == NULL &&
+        !answered->report->self->has_left) {
+        group_hear_seen(work, answered->report->seen);
+    }
     peer_update(work, peer, answered->report->self);
     FIELD_SET(peer, heard_ms, work->context->now_ms);
     FIELD_SET(peer, has_answered, true);
+    work->log->is_unchecked &= !group_is_answered_by_all(work->log);
     hear_refusal(work, answered->report);
+    pass_on_candidacy(work, peer);
     if (!group_is_led_by(work->group, work->context->region) || member == NULL ||
         !group_peer_agrees(work->group, peer)) {
         return;
@@ -390,7 +443,7 @@ void group_answered_apply(struct txn *txn, const struct apply_context *context,
     group_merge(&work, command->report);
     Redoubt__GroupPeer *peer = group_peer(work.log, command->region);
 
-    if (peer != NULL) {
+    if (peer != NULL && !is_from_former_life(&work, peer, command->report->self)) {
         hear_answer(&work, peer, command);
     }
     group_advance(&work);

@@ -366,6 +366,13 @@ static bool item_fits(const struct group_work *work, const Redoubt__InboundItem 
            (item->ballot == NULL || (!is_from_primary && group_ballot_is_valid(item->ballot)));
 }
 
+/* A failed item may be the only surviving copy of an acknowledged write. A primary that goes on
+ * without it after a restart would also take the healthy members back to an older state. */
+static bool needs_every_item(const struct group_work *work) {
+    return group_needs_quorum(work->group, work->log) ||
+           (work->log->needs_majority && work->context->level >= LEVEL_OF_TRUSTED_RESTARTS);
+}
+
 bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
                        bool is_from_primary) {
     const char *account = work->group->config->account;
@@ -392,6 +399,5 @@ bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *ite
                                   .is_from_primary = is_from_primary};
         are_all_applied = group_apply_item(&arrival) && are_all_applied;
     }
-    /* The failed item may be the only surviving copy of an acknowledged write. */
-    return are_all_applied || is_from_primary || !group_needs_quorum(work->group, work->log);
+    return are_all_applied || is_from_primary || !needs_every_item(work);
 }

@@ -12,34 +12,6 @@
 
 #include <string.h>
 
-static void rise_above(Redoubt__GroupEpoch *epoch, const Redoubt__GroupEpoch *other) {
-    if (other != NULL && epoch->number <= other->number) {
-        epoch->number = other->number + 1;
-    }
-    if (other != NULL && epoch->began_ms <= other->began_ms) {
-        epoch->began_ms = other->began_ms + 1;
-    }
-}
-
-/* Returns an epoch above all that this region knows. It borrows `region`. */
-static Redoubt__GroupEpoch next_epoch(const struct group_work *work, const char *region) {
-    Redoubt__GroupEpoch epoch = REDOUBT__GROUP_EPOCH__INIT;
-    const Redoubt__GroupLog *log = work->log;
-    int64_t latest_ms = 0;
-
-    epoch.region = (char *)(uintptr_t)region;
-    if (work->group != NULL) {
-        latest_ms = log->declined != NULL && log->declined->began_ms > log->offered_ms
-                        ? log->declined->began_ms
-                        : log->offered_ms;
-    }
-    FIELD_SET(&epoch, number, 1);
-    FIELD_SET(&epoch, began_ms,
-              work->context->now_ms > latest_ms ? work->context->now_ms : latest_ms + 1);
-    rise_above(&epoch, work->group != NULL ? work->group->promised : NULL);
-    return epoch;
-}
-
 /* Returns true if it has refused a configuration whose options do not fit together. */
 static bool refuses_options(const Redoubt__GroupConfig *config, Redoubt__Result *result) {
     if ((config->is_automatic || config->reads_linearizable) && !config->acks_majority) {
@@ -63,7 +35,7 @@ static void group_create(struct group_work *work, const Redoubt__GroupOrder *ord
                          Redoubt__Result *result) {
     const char *region = work->context->region;
     const Redoubt__Group *other = groups_find_overlap(work->groups, order->config);
-    Redoubt__GroupEpoch epoch = next_epoch(work, region);
+    Redoubt__GroupEpoch epoch = group_next_epoch(work, region);
 
     if (refuses_options(order->config, result)) {
         return;
@@ -203,7 +175,7 @@ static void group_switchover(struct group_work *work, const char *region, Redoub
     } else if (member->is_joining) {
         refuse_joining(group, region, result);
     } else if (strcmp(region, work->context->region) != 0) {
-        const Redoubt__GroupEpoch epoch = next_epoch(work, region);
+        const Redoubt__GroupEpoch epoch = group_next_epoch(work, region);
         group->handover = message_new(&redoubt__group_handover__descriptor);
         group_epoch_set(&group->handover->epoch, &epoch);
         FIELD_SET(group->handover, deadline_ms, work->context->now_ms + LIMIT_GROUP_HANDOVER_MS);
@@ -217,7 +189,7 @@ static void group_failover(struct group_work *work, const Redoubt__GroupOrder *o
     const char *region = work->context->region;
     Redoubt__Group *group = work->group;
     Redoubt__GroupLog *log = work->log;
-    Redoubt__GroupEpoch epoch = next_epoch(work, region);
+    Redoubt__GroupEpoch epoch = group_next_epoch(work, region);
 
     if (order->is_automatic &&
         (!group->config->is_automatic || group_epoch_compare(order->above, group->promised) != 0)) {
@@ -231,8 +203,8 @@ static void group_failover(struct group_work *work, const Redoubt__GroupOrder *o
         group_epoch_compare(order->above, group->epoch) <= 0) {
         return;
     }
-    rise_above(&epoch, order->above);
-    rise_above(&epoch, group->handover != NULL ? group->handover->epoch : NULL);
+    group_epoch_rise_above(&epoch, order->above);
+    group_epoch_rise_above(&epoch, group->handover != NULL ? group->handover->epoch : NULL);
     group_seek(work, epoch,
                order->is_automatic ? REDOUBT__GROUP_CAUSE__GROUP_CAUSE_AUTOMATIC
                                    : REDOUBT__GROUP_CAUSE__GROUP_CAUSE_FAILOVER);

@@ -61,10 +61,12 @@ void group_report_init(struct group_report *report, const Redoubt__Group *group,
     FIELD_SET(self, is_busy, group_is_busy(group, log));
     if (group_log_has_majorities(log)) {
         FIELD_SET(self, is_recovering, group_is_recovering(group, log));
-        FIELD_SET(self, knows_promises, !log->is_recovering || group_is_answered_by_all(log));
+        FIELD_SET(self, knows_promises, group_knows_promises(group, log));
         FIELD_SET(self, doubted, log->pending > 0 ? log->doubted : 0);
         self->suspects_cursor = peer != NULL ? peer->suspects_received : NULL;
     }
+    self->heir = log->heir;
+    self->has_is_returning = self->is_returning = group->is_returning;
     report->message.declined = log->declined;
     if (known == NULL || group_epoch_compare(known->epoch, group->epoch) != 0 ||
         known->version != group->config->version) {
@@ -80,5 +82,25 @@ void group_report_init(struct group_report *report, const Redoubt__Group *group,
     }
     if (leads) {
         add_others(report, group, log, to);
+    }
+}
+
+void group_report_add_moments(struct group_report *report, const Redoubt__Group *group,
+                              const Redoubt__GroupLog *log, uint64_t index,
+                              const Redoubt__GroupPeer *asker) {
+    if (!group->config->trusts_restarts) {
+        return;
+    }
+    /* An unconfirmed region must not replace the moment by which a member can detect its rollback.
+     */
+    if (group->is_confirmed) {
+        redoubt__group_moment__init(&report->moment);
+        FIELD_SET(&report->moment, life, log->life);
+        FIELD_SET(&report->moment, index, index);
+        report->self.moment = &report->moment;
+    }
+    if (asker != NULL) {
+        redoubt__group_moment__init(&report->no_moment);
+        report->message.seen = asker->moment != NULL ? asker->moment : &report->no_moment;
     }
 }

@@ -5,6 +5,7 @@
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_majority.h"
+#include "state/commands/groups/group_recovery.h"
 #include "state/commands/groups/group_takeovers.h"
 #include "state/commands/groups/group_valid.h"
 #include "state/commands/overwritten.h"
@@ -165,7 +166,11 @@ static void scan_secret(struct group_work *work, Redoubt__Secret *secret, size_t
             settle_survey(work, secret->name, place);
         }
     } else if (is_standalone || group_role(group, work->context->region, secret) != GROUP_OUTSIDE) {
-        group_pending_put(work, secret->name, 0, 0, false);
+        if (group->is_returning) {
+            group_suspect_secret(work, secret);
+        } else {
+            group_pending_put(work, secret->name, 0, 0, false);
+        }
     }
 }
 

@@ -62,12 +62,12 @@ bool group_config_is_valid(const Redoubt__GroupConfig *config) {
 }
 
 static bool peer_is_valid(const Redoubt__GroupPeer *peer) {
-    bool is_valid = peer != NULL && region_name_is_valid(peer->region) &&
-                    epoch_is_absent_or_valid(peer->epoch) &&
-                    epoch_is_absent_or_valid(peer->promised) &&
-                    text_is_at_most(peer->refusal, GROUP_REFUSAL_MAX) &&
-                    text_is_at_most(peer->suspects_cursor, LIMIT_NAME) &&
-                    peer->n_names <= LIMIT_GROUP_PAGE_PENDING;
+    bool is_valid =
+        peer != NULL && region_name_is_valid(peer->region) &&
+        epoch_is_absent_or_valid(peer->epoch) && epoch_is_absent_or_valid(peer->promised) &&
+        text_is_at_most(peer->refusal, GROUP_REFUSAL_MAX) &&
+        text_is_at_most(peer->suspects_cursor, LIMIT_NAME) &&
+        text_is_at_most(peer->heir, LIMIT_REGION_NAME) && peer->n_names <= LIMIT_GROUP_PAGE_PENDING;
 
     for (size_t i = 0; is_valid && i < peer->n_names; i++) {
         is_valid = text_is_within(peer->names[i]->name, 1, LIMIT_NAME);

@@ -2,6 +2,7 @@
 #ifndef STATE_COMMANDS_GROUPS_GROUP_WORK_H
 #define STATE_COMMANDS_GROUPS_GROUP_WORK_H
 
+#include "model/levels.h"
 #include "state/commands/command.h"
 #include "storage/groups/group_role.h"
 
@@ -40,6 +41,11 @@ void group_scan_begin(struct group_work *work, Redoubt__GroupScan scan);
 /* Returns true if the log has the fields of LEVEL_OF_MAJORITIES, and they may be written. */
 static inline bool group_log_has_majorities(const Redoubt__GroupLog *log) {
     return log->has_is_recovering;
+}
+
+static inline bool group_trusts_restarts(const struct group_work *work) {
+    return work->group->config->trusts_restarts &&
+           work->context->level >= LEVEL_OF_TRUSTED_RESTARTS;
 }
 
 /* The caller owns the result, which is NULL if the name is not pending. */

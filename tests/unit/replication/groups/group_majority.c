@@ -45,7 +45,7 @@ static void connect_all(struct trio *t) {
 
 static void restart(struct trio *t, struct region *r) {
     region_restart(r);
-    groups_begin_term(r->m.txns[0], ++t->term, r->m.revisions, true);
+    groups_begin_term(r->m.txns[0], ++t->term, r->m.revisions, TERM_AFTER_RESTART);
     txn_commit(r->m.txns[0], ++r->m.index);
 }
 

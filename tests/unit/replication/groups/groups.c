@@ -15,7 +15,8 @@ struct members {
 };
 
 static void begin_term(struct members *t, struct region *r, bool is_new_life) {
-    groups_begin_term(r->m.txns[0], ++t->term, r->m.revisions, is_new_life);
+    groups_begin_term(r->m.txns[0], ++t->term, r->m.revisions,
+                      is_new_life ? TERM_AFTER_RESTART : TERM_AFTER_ELECTION);
     txn_commit(r->m.txns[0], ++r->m.index);
 }
 
