@@ -57,14 +57,14 @@ void group_monitor_free(struct group_monitor *monitor) {
 struct records {
     struct view *view;
     Redoubt__Groups *groups;
-    Redoubt__GroupLog *logs[LIMIT_GROUPS];
+    Redoubt__GroupLog *logs[ALL_GROUPS_MAX];
 };
 
 /* A failed read leaves the ticket waiting for the next change. */
 static enum group_ack check_ticket(struct records *records, const Redoubt__GroupTicket *ticket) {
     const size_t n = records->groups != NULL ? records->groups->n_items : 0;
 
-    for (size_t i = 0; i < n && i < LIMIT_GROUPS; i++) {
+    for (size_t i = 0; i < n && i < ALL_GROUPS_MAX; i++) {
         const Redoubt__Group *group = records->groups->items[i];
 
         if (group->id != ticket->id) {
@@ -98,7 +98,7 @@ static void move_finished(struct worker_waits *waits, struct wait_list *finished
         return;
     }
     struct majority_wait *next =
-        view_groups(records.view, &records.groups) == OK ? LIST_FIRST(&waits->waits) : NULL;
+        view_all_groups(records.view, &records.groups) == OK ? LIST_FIRST(&waits->waits) : NULL;
     while (next != NULL) {
         struct majority_wait *wait = next;
 
@@ -108,7 +108,7 @@ static void move_finished(struct worker_waits *waits, struct wait_list *finished
             LIST_INSERT_HEAD(finished, wait, link);
         }
     }
-    for (size_t i = 0; i < LIMIT_GROUPS; i++) {
+    for (size_t i = 0; i < ALL_GROUPS_MAX; i++) {
         group_log_release(&records.logs[i]);
     }
     groups_release(&records.groups);

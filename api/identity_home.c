@@ -20,6 +20,7 @@ enum errc identity_home_find(const struct service *service, struct identity_home
 
     *ret = (struct identity_home){.is_moved = directory_move(directory) != NULL,
                                   .is_moving = directory_is_moving(directory),
+                                  .is_grouped = directory != NULL && directory->is_grouped,
                                   .keeps_deactivations = directory_keeps_deactivations(directory)};
     if (code == OK) {
         const char *home = home_of(service, directory);
@@ -32,6 +33,12 @@ enum errc identity_home_find(const struct service *service, struct identity_home
 }
 
 enum errc identity_home_is_moving(const struct identity_home *home, struct err *err) {
+    if (home->is_grouped) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       DIRECTORY_IS_MOVING
+                       ", or waits for the other regions. Nothing was changed. Try again, or see "
+                       "`redoubt status`.");
+    }
     return err_set(err, ERR_UNAVAILABLE,
                    DIRECTORY_IS_MOVING
                    ", and %s has not completed the move. Nothing was changed. Try again.",

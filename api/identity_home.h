@@ -9,6 +9,7 @@ struct identity_home {
     char region[LIMIT_REGION_NAME + 1]; /* "" if this region is the home */
     bool is_moved;                      /* a command has chosen the home */
     bool is_moving;                     /* this region has not seen the new home take over yet */
+    bool is_grouped;                    /* this region is in the group of the identities */
     bool keeps_deactivations;           /* see directory_keeps_deactivations() */
 };
 

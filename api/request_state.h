@@ -228,6 +228,11 @@ enum { DEACTIVATION_MS = LIMIT_PEER_CONNECT_MS };
 /* Sets the route to the home, or to this node if the change runs in this region. Returns
  * ERR_UNAVAILABLE while the home is moving. */
 MUSTCHECK enum errc request_find_home(struct request *request);
+/* Makes the answer to a change of identities wait for a majority, if their group needs one. Returns
+ * ERR_UNAVAILABLE if this region is no longer that group's primary. */
+MUSTCHECK enum errc request_depend_on_home(struct request *request);
+/* Returns true for a request of AWS's API that belongs to the home. */
+bool request_changes_identities(const struct request *request);
 /* Returns true if a failed change of identities has to be routed again, and resets the request. */
 MUSTCHECK bool request_retries_home(struct request *request);
 

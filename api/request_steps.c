@@ -156,7 +156,7 @@ static const struct caller nobody = {.kind = CALLER_NOBODY,
                                      .arn = "",
                                      .user_id = ""};
 
-static bool changes_identities(const struct request *request) {
+bool request_changes_identities(const struct request *request) {
     return !aws_services[request->wire.service].is_regional && request->op->class == OP_WRITE &&
            !request->op->rest.skips_home;
 }
@@ -221,7 +221,7 @@ static enum errc check_region(struct request *request, const struct sigv4_claim 
 
 /* The operation authenticates its caller itself. */
 static enum step_result admit_unsigned(struct request *request) {
-    enum errc code = changes_identities(request) ? request_find_home(request) : OK;
+    enum errc code = request_changes_identities(request) ? request_find_home(request) : OK;
 
     if (code == OK && request->route.kind == ROUTE_HOME) {
         return request_next(request, AT_FORWARD);
@@ -266,7 +266,7 @@ enum step_result step_authenticate(struct request *request) {
     if (forward) {
         return request_forward(request, route_to_region(ROUTE_REGION, claim.region));
     }
-    if (changes_identities(request)) {
+    if (request_changes_identities(request)) {
         code = request_find_home(request);
         if (code != OK) {
             return request_fail(request, code);
@@ -636,8 +636,8 @@ bool request_waits_for_regions(const struct request *request) {
     const struct service *service = request->service;
     const bool is_concerned =
         request->op->class == OP_WRITE
-            ? service->identity_home != NULL &&
-                  (aws_service_has_secrets(request->op->service) || changes_identities(request))
+            ? service->identity_home != NULL && (aws_service_has_secrets(request->op->service) ||
+                                                 request_changes_identities(request))
             : aws_service_has_secrets(request->op->service) && !request->op->stateless &&
                   !request->context.stale;
 

@@ -308,7 +308,13 @@ static enum errc start(struct task *task) {
     buf_reset(task->body);
     buf_reset(&task->record.results);
     buf_reset(&task->record.events);
-    return task->out != NULL ? op->admin.run(task) : ERR_NO_MEMORY;
+    const bool changes_identities =
+        task->site == RUNS_AT_HOME && op->class == OP_WRITE && !task->record.is_skipped;
+    const enum errc code = task->out == NULL    ? ERR_NO_MEMORY
+                           : changes_identities ? request_depend_on_home(task->request)
+                                                : OK;
+
+    return code == OK ? op->admin.run(task) : code;
 }
 
 static enum errc resume(struct task *task) {

@@ -234,6 +234,14 @@ static void note_sign_outs(struct reading *reading, const Redoubt__SignOutsMerge
     }
 }
 
+static void note_identities(struct reading *reading, const Redoubt__GroupReceive *receive) {
+    const Redoubt__IdentityPart *part = receive->n_items > 0 ? receive->items[0]->identities : NULL;
+
+    if (part != NULL) {
+        note_directory(reading, part->puts, part->n_puts, part->deletes, part->n_deletes);
+    }
+}
+
 static void note_command(struct reading *reading, uint16_t type, const ProtobufCMessage *message) {
     const Redoubt__DirectoryChange *change = (const Redoubt__DirectoryChange *)message;
     const Redoubt__DirectoryCopy *copy = (const Redoubt__DirectoryCopy *)message;
@@ -245,6 +253,8 @@ static void note_command(struct reading *reading, uint16_t type, const ProtobufC
         note_directory(reading, change->puts, change->n_puts, change->deletes, change->n_deletes);
     } else if (type == COMMAND_DIRECTORY_COPY) {
         note_directory(reading, copy->puts, copy->n_puts, copy->deletes, copy->n_deletes);
+    } else if (type == COMMAND_GROUP_RECEIVE) {
+        note_identities(reading, (const Redoubt__GroupReceive *)message);
     } else if (type == COMMAND_KEY_CREATE) {
         note_put_key(reading, create->account, create->key, true);
     } else if (type == COMMAND_KEY_PUT) {
@@ -260,8 +270,9 @@ static void note_command(struct reading *reading, uint16_t type, const ProtobufC
 
 static bool is_of_interest(uint16_t type) {
     return type == COMMAND_DIRECTORY_CHANGE || type == COMMAND_DIRECTORY_COPY ||
-           type == COMMAND_KEY_CREATE || type == COMMAND_KEY_PUT || type == COMMAND_KEY_PURGE ||
-           type == COMMAND_ROTATION_END || type == COMMAND_SIGN_OUTS_MERGE;
+           type == COMMAND_GROUP_RECEIVE || type == COMMAND_KEY_CREATE || type == COMMAND_KEY_PUT ||
+           type == COMMAND_KEY_PURGE || type == COMMAND_ROTATION_END ||
+           type == COMMAND_SIGN_OUTS_MERGE;
 }
 
 /* Commands that this release cannot decode are ignored. */

@@ -11,6 +11,7 @@
 #include "jobs/expiry_events.h"
 #include "jobs/key_expiry.h"
 #include "jobs/last_time.h"
+#include "jobs/settled_conflicts.h"
 #include "state/commands/secret_ops.h"
 #include "storage/directory.h"
 #include "storage/groups/group_role.h"
@@ -68,7 +69,8 @@ struct jobs {
     struct batch batch;
     bool has_begun; /* the job has led, and has made sure that a session key exists */
     struct key_tasks keys;
-    uint64_t next_keys_ms; /* monotonic; the time of the next scan of the KMS keys */
+    uint64_t conflicts_after; /* the id of the last conflict that this round has checked */
+    uint64_t next_keys_ms;    /* monotonic; the time of the next scan of the KMS keys */
     /* The next two times are monotonic, and are 0 until the region's time is known. */
     uint64_t remove_ms;   /* the job removes nothing before this time */
     uint64_t remember_ms; /* the job saves the region's time again at this time */
@@ -330,26 +332,58 @@ static void look_at_keys(struct jobs *jobs, int64_t now_ms) {
 struct expiry {
     struct jobs *jobs;
     int64_t now_ms;
+    const struct view *view;
+    size_t n_read;
 };
 
+/* The batch's task holds the account. */
+static void submit_purge(struct jobs *jobs, const Redoubt__Overwritten *entry, int64_t now_ms) {
+    Redoubt__OverwrittenPurge purge = REDOUBT__OVERWRITTEN_PURGE__INIT;
+    struct task *task = &jobs->batch.tasks[jobs->batch.n++];
+
+    (void)snprintf(task->account, sizeof(task->account), "%s", entry->account);
+    purge.has_id = purge.has_now_ms = true;
+    purge.id = entry->id;
+    purge.now_ms = now_ms;
+    purge.has_is_early = purge.is_early = entry->group != NULL;
+    submit(jobs, proposal_new(COMMAND_OVERWRITTEN_PURGE, &purge.base), task->account);
+}
+
 /* Entries come in the order in which they expire. The conflicts of failover groups come last, and
- * never expire. The batch's tasks hold their accounts. */
+ * never expire. */
 static bool purge_if_expired(void *arg, const Redoubt__Overwritten *entry) {
     const struct expiry *expiry = arg;
-    struct jobs *jobs = expiry->jobs;
-    Redoubt__OverwrittenPurge purge = REDOUBT__OVERWRITTEN_PURGE__INIT;
-    struct task *task = &jobs->batch.tasks[jobs->batch.n];
 
     if (entry->group != NULL || entry->expires_ms > expiry->now_ms) {
         return false;
     }
-    jobs->batch.n++;
-    (void)snprintf(task->account, sizeof(task->account), "%s", entry->account);
-    purge.has_id = purge.has_now_ms = true;
-    purge.id = entry->id;
-    purge.now_ms = expiry->now_ms;
-    submit(jobs, proposal_new(COMMAND_OVERWRITTEN_PURGE, &purge.base), task->account);
-    return jobs->batch.n < LIMIT_JOBS_BATCH;
+    submit_purge(expiry->jobs, entry, expiry->now_ms);
+    return expiry->jobs->batch.n < LIMIT_JOBS_BATCH;
+}
+
+static bool purge_if_settled(void *arg, const Redoubt__Overwritten *entry) {
+    struct expiry *expiry = arg;
+    struct jobs *jobs = expiry->jobs;
+
+    jobs->conflicts_after = entry->id;
+    if (conflict_is_settled(expiry->view, entry)) {
+        submit_purge(jobs, entry, expiry->now_ms);
+    }
+    return ++expiry->n_read < LIMIT_JOBS_BATCH;
+}
+
+/* Checks one batch of conflicts, and purges those that need no decision. Returns true if there may
+ * be more. */
+static bool purge_some_conflicts(struct jobs *jobs, int64_t now_ms) {
+    struct view *view = view_new(jobs->host->engine);
+    struct expiry expiry = {.jobs = jobs, .now_ms = now_ms, .view = view};
+
+    jobs->batch.n = 0;
+    const bool is_read = view != NULL && view_each_overwritten(view, jobs->conflicts_after,
+                                                               purge_if_settled, &expiry) == OK;
+
+    view_free(view);
+    return commit_batch(jobs) && is_read && expiry.n_read == LIMIT_JOBS_BATCH;
 }
 
 /* Purges one batch of expired overwritten secrets. Returns true if there may be more. */
@@ -448,6 +482,8 @@ static void check(struct jobs *jobs) {
     }
     if (removes) {
         while (purge_some_overwritten(jobs, now_ms)) {
+        }
+        for (jobs->conflicts_after = OVERWRITTEN_CONFLICTS; purge_some_conflicts(jobs, now_ms);) {
         }
         look_at_keys(jobs, now_ms);
         expire_sign_outs(jobs, now_ms);

@@ -60,6 +60,8 @@ enum {
 
 /* Not released yet */
 enum {
+    /* The identities are a built-in failover group. */
+    LEVEL_OF_IDENTITY_GROUP = 12,
     /* Members of a failover group keep copies of each other's key policies. */
     LEVEL_OF_KEY_COPIES = 12,
     /* A trust anchor stores its notification settings. */

@@ -370,10 +370,13 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     end.has_revision = true;
     end.revision = is_of_former_store(head, ask->place) ? 0 : head->revision;
     end.move = directory_move(head) != NULL ? head->move : NULL;
+    end.has_is_grouped = end.is_grouped = head->is_grouped;
     end.before_move = end.move != NULL ? head->reached : NULL;
     if (ask->wants_no_entries) {
         answer_news(eyes, head, end, out);
         code = sign_out_answer_add(eyes->view, head, ask, out);
+    } else if (strcmp(head->home, region) == 0 && head->is_waiting) {
+        code = ERR_UNAVAILABLE; /* a restored home still has to get its last changes back */
     } else if (strcmp(head->home, region) == 0 || is_handing_over(head, region)) {
         code = answer_page(eyes, head, ask, &end, out);
     } else {
@@ -398,6 +401,33 @@ enum errc directory_ask_answer(const struct directory_eyes *eyes, const uint8_t 
     }
     redoubt__directory_ask__free_unpacked(question, &memory.allocator);
     return code;
+}
+
+enum errc directory_page_write(const struct directory_eyes *eyes,
+                               const Redoubt__DirectoryPlace *place, struct buf *out) {
+    Redoubt__DirectoryPage end = REDOUBT__DIRECTORY_PAGE__INIT;
+    Redoubt__DirectoryAsk ask = REDOUBT__DIRECTORY_ASK__INIT;
+    Redoubt__DirectoryPlace from = REDOUBT__DIRECTORY_PLACE__INIT;
+    Redoubt__Directory *head = NULL;
+    enum errc code = directory_head(eyes->view, eyes->region, &head);
+
+    if (code != OK) {
+        return code;
+    }
+    ask.has_level = end.has_level = end.has_epoch = end.has_revision = from.has_level = true;
+    ask.level = end.level = from.level = LEVEL_OF_IDENTITY_GROUP;
+    end.region = (char *)(uintptr_t)eyes->region;
+    end.home = head->home;
+    end.epoch = from.epoch = head->epoch;
+    end.revision = head->revision;
+    if (place != NULL) {
+        from.revision = place->revision;
+        from.after = place->after;
+        ask.place = &from;
+    }
+    code = answer_page(eyes, head, &ask, &end, out);
+    redoubt__directory__free_unpacked(head, NULL);
+    return code == OK && out->failed ? ERR_NO_MEMORY : code;
 }
 
 /* --- the copy's side --- */
@@ -501,6 +531,16 @@ static enum errc seal_again(struct keyring *keyring, unsigned level,
     return code;
 }
 
+enum errc directory_answer_seal(struct keyring *keyring, unsigned level,
+                                struct directory_answer *answer) {
+    enum errc code = OK;
+
+    for (size_t i = 0; code == OK && i < answer->page->n_puts; i++) {
+        code = seal_again(keyring, level, answer, answer->page->puts[i]);
+    }
+    return code;
+}
+
 /* What is here, and between the names of a page, and not in it. */
 struct sweep {
     Redoubt__DirectoryCopy *copy;
@@ -580,9 +620,7 @@ enum errc directory_answer_take(const struct directory_eyes *eyes, const Redoubt
     copy.n_puts = page->n_puts;
     copy.deletes = page->deletes;
     copy.n_deletes = page->n_deletes;
-    for (size_t i = 0; code == OK && i < page->n_puts; i++) {
-        code = seal_again(eyes->keyring, level, answer, page->puts[i]);
-    }
+    code = code == OK ? directory_answer_seal(eyes->keyring, level, answer) : code;
     if (code == OK && (page->anew || place->after != NULL)) {
         code = sweep_range(eyes, page->anew ? "" : place->after, &sweep);
     } else if (code == OK && to.revision == place->revision) {

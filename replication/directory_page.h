@@ -48,6 +48,18 @@ void directory_ask_add_deactivations(struct buf *out, const Redoubt__Directory *
 MUSTCHECK enum errc directory_ask_answer(const struct directory_eyes *eyes, const uint8_t *ask,
                                          size_t len, struct buf *out);
 
+/* An encoded page never exceeds this size. The limit of a page is soft, so there is room for the
+ * entry that crosses it, for the page's own fields, and for the deactivation records. */
+enum {
+    DIRECTORY_PAGE_MAX =
+        LIMIT_DIRECTORY_PAGE_BYTES + DIRECTORY_LARGE_ENTRY + 5 * LIMIT_DIRECTORY_ENTRY
+};
+
+/* Appends the page after `place` for a member of the group of the identities, also if this region
+ * is not the home. `place` counts this region's revisions, and is NULL to begin a whole copy. */
+MUSTCHECK enum errc directory_page_write(const struct directory_eyes *eyes,
+                                         const Redoubt__DirectoryPlace *place, struct buf *out);
+
 /* An answer. Must not move while it lives. */
 struct directory_answer {
     struct wire_memory memory;
@@ -59,6 +71,10 @@ MUSTCHECK enum errc directory_answer_read(struct directory_answer *answer, const
 void directory_answer_fini(struct directory_answer *answer);
 /* The level of the region that answers. Pure. */
 unsigned directory_page_level(const Redoubt__DirectoryPage *page);
+/* Encrypts the page's secrets under this region's root key. Call it only once for each answer. */
+MUSTCHECK enum errc directory_answer_seal(struct keyring *keyring, unsigned level,
+                                          struct directory_answer *answer);
+
 /* What to propose, so that the state of `head`, which `eyes` see, has got as far as the page; *ret
  * NULL: it has. Owned (proposal_free). Seals the page's secrets: only once for each answer. */
 MUSTCHECK enum errc directory_answer_take(const struct directory_eyes *eyes,

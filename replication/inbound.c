@@ -6,8 +6,10 @@
 
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "base/wipe.h"
 #include "net/peer_regions.h"
+#include "replication/directory_page.h"
 #include "replication/groups/group_discovery.h"
 #include "replication/groups/group_inbound.h"
 #include "replication/inbound_check.h"
@@ -49,6 +51,9 @@ struct work {
     Redoubt__InboundItem **item_ptrs;
     struct sealed_values *sealed;  /* one an item */
     struct proposal *prerequisite; /* owned: what must be in the state first */
+    /* These members hold the only item of the group of the identities. */
+    struct directory_answer directory;
+    Redoubt__IdentityPart identities;
 };
 
 static void sealed_values_fini(struct sealed_values *sealed) {
@@ -70,6 +75,7 @@ static void work_fini(struct work *work) {
             sealed_values_fini(&work->sealed[i]);
         }
     }
+    directory_answer_fini(&work->directory);
     free(work->items);
     free(work->item_ptrs);
     free(work->sealed);
@@ -396,10 +402,48 @@ static enum errc take_failure(struct work *work, size_t at, struct err *err) {
     return code == OK ? OK : err_default(err, code);
 }
 
+static enum errc take_identities(struct work *work, struct err *err) {
+    const Redoubt__WireItem *wire = work->wire->items[0];
+    Redoubt__IdentityPart *part = &work->identities;
+    unsigned level = 0;
+
+    if (work->wire->n_items != 1 || !texts_are_equal(wire->name, IDENTITY_GROUP) ||
+        !texts_are_equal(wire->account, "") || wire->generation > INT64_MAX ||
+        directory_answer_read(&work->directory, work->wire->from_region, wire->directory_page.data,
+                              wire->directory_page.len) != OK ||
+        work->directory.page->to == NULL) {
+        return err_set(err, ERR_MALFORMED, "the page of the identities is malformed");
+    }
+    const Redoubt__DirectoryPage *page = work->directory.page;
+    enum errc code = view_level(work->view, &level);
+
+    code =
+        code == OK ? directory_answer_seal(work->context->keyring, level, &work->directory) : code;
+    redoubt__identity_part__init(part);
+    part->has_since = wire->identities->has_since && !page->anew;
+    part->since = wire->identities->since;
+    part->from = wire->identities->from;
+    FIELD_SET(part, is_first, page->anew || part->from == NULL);
+    FIELD_SET(part, is_last, page->to->after == NULL && page->to->revision == page->revision);
+    part->to = page->to;
+    part->puts = page->puts;
+    part->n_puts = page->n_puts;
+    part->deletes = page->deletes;
+    part->n_deletes = page->n_deletes;
+    work->items[0].account = wire->account;
+    work->items[0].name = wire->name;
+    work->items[0].ballot = wire->ballot;
+    work->items[0].identities = part;
+    return code == OK ? OK : err_default(err, code);
+}
+
 static enum errc take_group_item(struct work *work, size_t at, struct err *err) {
     const Redoubt__WireItem *wire = work->wire->items[at];
     Redoubt__InboundItem *item = &work->items[at];
 
+    if (wire->identities != NULL) {
+        return take_identities(work, err);
+    }
     if (!inbound_place_is_valid(wire->account, wire->name) || wire->generation > INT64_MAX) {
         return err_set(err, ERR_MALFORMED, "an item of the page has an invalid name or stamp");
     }
@@ -509,7 +553,7 @@ static enum errc level_of_answers(const struct view *view, uint32_t *ret) {
 }
 
 /* Puts the page of a failover group's message in the place of the batch's items. */
-static enum errc take_group(struct work *work, struct err *err) {
+static enum errc take_group(struct work *work, unsigned level, struct err *err) {
     Redoubt__WireBatch *wire = work->wire;
 
     if (!work->context->is_trusted) {
@@ -519,6 +563,12 @@ static enum errc take_group(struct work *work, struct err *err) {
     if (wire->n_items > 0 || !group_report_is_valid(wire->group) ||
         wire->n_group_items > LIMIT_GROUP_PAGE_CHANGES + LIMIT_GROUP_PAGE_PENDING) {
         return err_set(err, ERR_MALFORMED, "the message of the failover group is malformed");
+    }
+    /* Nodes of an earlier release would apply such a message differently. */
+    if (wire->group->config != NULL && config_is_of_identities(wire->group->config) &&
+        level < LEVEL_OF_IDENTITY_GROUP) {
+        return err_set(err, ERR_MALFORMED,
+                       "the region's level is too low for the group of the identities");
     }
     wire->items = wire->group_items;
     wire->n_items = wire->n_group_items;
@@ -564,7 +614,7 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
     work->takes_replica_keys = region_level >= LEVEL_OF_REPLICA_KEYS;
     work->takes_parts = level >= WIRE_LEVEL_OF_PARTS;
     if (work->wire->group != NULL && region_level >= LEVEL_OF_GROUPS) {
-        code = take_group(work, err);
+        code = take_group(work, region_level, err);
     } else if (level >= WIRE_LEVEL && work->wire->addresses != NULL &&
                peer_addresses_check(peer_region, work->wire->addresses, &unused) == OK) {
         code = take_addresses(work, err);

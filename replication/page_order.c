@@ -8,7 +8,7 @@
 /* A new stream replaces the oldest one. A group has one stream, except during a takeover. */
 static struct {
     pthread_mutex_t lock;
-    struct page_position ends[2 * LIMIT_GROUPS];
+    struct page_position ends[2 * (LIMIT_GROUPS + 1)];
     size_t oldest;
 } streams = {.lock = PTHREAD_MUTEX_INITIALIZER};
 

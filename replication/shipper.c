@@ -512,8 +512,7 @@ static struct directory_follower *make_follower(struct shipper *shipper) {
                                                        .keyring = shipper->options.keyring,
                                                        .client = shipper->options.client,
                                                        .regions = shipper->options.regions,
-                                                       .world = shipper->options.world,
-                                                       .auditor = shipper->options.auditor};
+                                                       .world = shipper->options.world};
 
     return directory_follower_new(&options);
 }

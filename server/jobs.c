@@ -3,6 +3,7 @@
 #include "api/copies/copier.h"
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
+#include "jobs/identity_keeper.h"
 #include "jobs/key_copy_sender.h"
 #include "jobs/key_syncer.h"
 #include "jobs/key_use_recorder.h"
@@ -46,6 +47,7 @@ void jobs_start(struct parts *parts) {
         [JOB_COPIES] = {copier_job, service},
         [JOB_DUE_WORK] = {service->test != NULL ? due_work_job : NULL, &options->due_work},
         [JOB_EXPIRY] = {expiry_job, &options->expiry},
+        [JOB_IDENTITY_KEEPER] = {identity_keeper_job, service},
         [JOB_KEY_COPIES] = {key_copies_job, service},
         [JOB_KEY_EXCHANGE] = {key_syncer_job, service},
         [JOB_LINK_PROBES] = {link_probes_job, NULL},

@@ -94,7 +94,7 @@ static inline const Redoubt__DirectoryMove *directory_move(const Redoubt__Direct
 }
 /* Returns true until this region has learned that the new home of a move has taken over. */
 static inline bool directory_is_moving(const Redoubt__Directory *head) {
-    return directory_move(head) != NULL && head->epoch < head->move->epoch;
+    return directory_move(head) != NULL && (head->epoch < head->move->epoch || head->is_waiting);
 }
 /* Returns true if this region and its home are both known to be at LEVEL_OF_HOME_MOVES, so that a
  * deactivation in this region reaches the home and can be undone there. `head` may be NULL. */

@@ -19,6 +19,10 @@ bool directory_move_is_news(const Redoubt__Directory *head, const Redoubt__Direc
     if (move == NULL || move->home == NULL || move->source == NULL || move->epoch < head->epoch) {
         return false;
     }
+    /* A member learns of its group's takeovers from the group. A later move by command ends it. */
+    if (head->is_grouped) {
+        return !move->is_of_group && move->epoch > head->epoch;
+    }
     return known == NULL || move->epoch > known->epoch ||
            (move->epoch == known->epoch && strcmp(move->home, known->home) < 0);
 }

@@ -63,6 +63,8 @@ static const ProtobufCMessageDescriptor *record_descriptor(enum record_kind kind
         return &redoubt__groups__descriptor;
     case RECORD_LEFT_GROUP:
         return &redoubt__group__descriptor;
+    case RECORD_LOST_CHANGES:
+        return &redoubt__lost_changes__descriptor;
     case RECORD_GROUP_LOG:
         return &redoubt__group_log__descriptor;
     case RECORD_GROUP_CHANGE:

@@ -53,6 +53,7 @@ enum record_kind {
     RECORD_GROUP_STAMP = 53, /* payload: u64, little endian */
     RECORD_GROUP_CHANGE = 54,
     RECORD_GROUP_PENDING = 55,
+    RECORD_LOST_CHANGES = 56,
     RECORD_DEACTIVATIONS = 60,
     RECORD_SIGN_OUTS = 68,
     RECORD_ACCESS_KEY_USE = 70,

@@ -4,10 +4,13 @@
  * and waits until the new home has taken over. Once the source knows of the move, the regions
  * finish it without the task. */
 #include "api/admin/groups/group_admission.h"
+#include "api/admin/groups/group_moves.h"
 #include "model/json_text.h"
 #include "model/secret_id.h"
 #include "replication/identities/directory_news.h"
 #include "replication/identities/directory_survey.h"
+#include "storage/groups/group_role.h"
+#include "storage/groups/groups.h"
 
 #include <stdio.h>
 
@@ -158,6 +161,7 @@ struct work {
     bool may_abandon;         /* `move` is an earlier move, and this one is forced */
     uint64_t abandoned_epoch; /* the earlier move that did not finish in time */
     uint64_t until_ms;
+    struct identity_move in_group;
 };
 
 static bool asks(const struct task *task, const char *word) {
@@ -343,6 +347,87 @@ static enum errc decide(struct task *task) {
     return accept_new_move(task, &found, &plan);
 }
 
+/* --- A move within the group of the identities --- */
+
+static enum errc group_moved(struct task *task) {
+    struct work *work = task->work;
+    const struct identity_move_outcome *outcome = &work->in_group.outcome;
+    struct out *out = task->out;
+
+    if (outcome->is_pending) {
+        return world_mono_ms(task->service->world) < work->until_ms
+                   ? group_move_identities(task, &work->in_group, "wait", group_moved)
+                   : err_set(task->err, ERR_OUTCOME_UNKNOWN,
+                             "%s has not taken over the identities from %s yet. The move goes on "
+                             "when these regions reach each other. If they "
+                             "cannot, force another move.",
+                             work->in_group.region, out->former_home);
+    }
+    out->is_moved = op_bool(true);
+    out->home = outcome->home;
+    out->epoch = op_int(outcome->epoch);
+    return OK;
+}
+
+static enum errc group_move_planned(struct task *task) {
+    struct work *work = task->work;
+    const struct identity_move_outcome *outcome = &work->in_group.outcome;
+    const char *region = work->in_group.region;
+    struct out *out = task->out;
+    enum errc code = OK;
+
+    out->home = out->former_home = outcome->home;
+    out->epoch = op_int(outcome->epoch);
+    out->unreachable = outcome->unreachable;
+    out->source =
+        outcome->is_at_home ? NULL
+        : outcome->unreachable != NULL && admin_how_has(outcome->unreachable, outcome->home)
+            ? region
+            : outcome->home;
+    if (outcome->obstacle != NULL) {
+        code = err_set(task->err, ERR_INVALID_REQUEST, "%s", outcome->obstacle);
+    } else if (outcome->may_lose_changes) {
+        code = require_force(
+            task, &(struct directory_plan){.kind = DIRECTORY_PLAN_FORCED,
+                                           .move = directory_move_of(region, 0, region)});
+    }
+    out->can_move = op_bool(code == OK);
+    if (asks(task, "dry-run")) {
+        out->obstacle = code != OK ? arena_strdup(task->arena, task->err->message) : NULL;
+        return OK;
+    }
+    work->until_ms = world_mono_ms(task->service->world) + TAKEOVER_MS;
+    return code != OK || outcome->is_at_home
+               ? code
+               : group_move_identities(task, &work->in_group,
+                                       asks(task, "force") ? "accept-data-loss" : "", group_moved);
+}
+
+static enum errc move_in_group(struct task *task) {
+    struct work *work = task->work;
+
+    work->in_group = (struct identity_move){.region = ((const struct in *)task->in)->region,
+                                            .may_fail_over = true};
+    return group_move_identities(task, &work->in_group, "dry-run", group_move_planned);
+}
+
+/* Returns true if the group moves the home. Only a working home can give the identities to a region
+ * outside the group, which ends the group. If every member is lost, a forced move does that too. */
+static bool is_move_in_group(const struct task *task) {
+    const struct work *work = task->work;
+    const struct directory_survey found = directory_survey_of(work->sites, work->n_sites);
+    const struct directory_site *target =
+        directory_survey_find(&found, ((const struct in *)task->in)->region);
+    bool has_member = false;
+
+    for (size_t i = 0; i < work->n_sites; i++) {
+        has_member = has_member || work->sites[i].is_grouped;
+    }
+    return has_member && target != NULL &&
+           (target->is_grouped ||
+            directory_survey_plan(&found, target->name, 0).kind != DIRECTORY_PLAN_HANDOVER);
+}
+
 /* --- The move --- */
 
 static task_fn survey, await_takeover;
@@ -462,6 +547,9 @@ static enum errc surveyed(struct task *task) {
     if (code != OK) {
         return code;
     }
+    if (is_move_in_group(task)) {
+        return move_in_group(task);
+    }
     if (!work->has_repeated && is_inconsistent(work)) {
         work->has_repeated = true;
         return survey(task);
@@ -527,7 +615,15 @@ static enum errc move_identity_home(struct task *task) {
                        "neither may be isolated.",
                        task->service->region, in->region);
     }
-    return task_work_new(task, sizeof(struct work), NULL) != NULL ? survey(task) : ERR_NO_MEMORY;
+    if (task_work_new(task, sizeof(struct work), NULL) == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const bool is_in_group = view_identity_group(task->view, &groups) == OK && groups != NULL &&
+                             !groups->items[0]->is_leaving &&
+                             group_find_member(groups->items[0]->config, in->region) != NULL;
+
+    return is_in_group ? move_in_group(task) : survey(task);
 }
 
 static enum errc check_move(struct task *task) {

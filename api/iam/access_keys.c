@@ -220,13 +220,13 @@ const struct op op_iam_create_access_key = IAM_OP(
     .out = IAM_OUT_ONE("AccessKey", &iam_new_key_shape),
     .errors = ERRS(ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED), .prepare = create, .reply = reply);
 
-/* Returns true if this region is not the home, but may deactivate keys. The pipeline runs a
+/* Returns true if this region is not a working home, but may deactivate keys. The pipeline runs a
  * deactivation in such a region only if the home is away (api/routing/request_home.c). */
 static bool deactivates_without_home(struct op_context *context) {
     Redoubt__Directory *head = NULL;
     const bool does = view_directory(context->view, &head) == OK &&
                       directory_keeps_deactivations(head) &&
-                      strcmp(head->home, context->region) != 0;
+                      (strcmp(head->home, context->region) != 0 || head->is_waiting);
 
     redoubt__directory__free_unpacked(head, NULL);
     return does;

@@ -6,12 +6,6 @@
 #include "api/waiter.h"
 #include "replication/directory_page.h"
 
-/* The page limit is soft: add room for the entry that crosses it, for the page's own fields, and
- * for the deactivation records. */
-enum {
-    ANSWER_MAX = LIMIT_DIRECTORY_PAGE_BYTES + DIRECTORY_LARGE_ENTRY + 5 * LIMIT_DIRECTORY_ENTRY
-};
-
 static enum errc write_page(const struct waiter *waiter, struct buf *page) {
     const struct service *service = waiter->service;
     const struct buf *ask = &exchange_request(waiter->exchange)->body;
@@ -33,7 +27,7 @@ static void answer(struct waiter *waiter) {
     enum errc code = waiter->ticket.code;
     struct buf page;
 
-    buf_init(&page, ANSWER_MAX);
+    buf_init(&page, DIRECTORY_PAGE_MAX);
     if (code == OK) {
         code = write_page(waiter, &page);
     }

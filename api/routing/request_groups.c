@@ -206,7 +206,11 @@ enum step_result request_leave_region(struct request *request, const Redoubt__Gr
 
 bool request_is_written_here(struct request *request, enum step_result *ret) {
     if (request->op->service != AWS_SECRETSMANAGER) {
-        return true;
+        const enum errc at_home =
+            request_changes_identities(request) ? request_depend_on_home(request) : OK;
+
+        *ret = at_home == OK ? STEP_MORE : request_fail(request, at_home);
+        return at_home == OK;
     }
     struct view *view = view_new(request->service->engine);
     struct group_lookup lookup = {.role = GROUP_OUTSIDE};

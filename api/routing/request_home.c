@@ -4,6 +4,9 @@
 #include "api/iam/iam_shapes.h"
 #include "api/identity_home.h"
 #include "api/request_state.h"
+#include "api/routing/request_majority.h"
+#include "storage/groups/group_role.h"
+#include "storage/groups/groups.h"
 
 #include <string.h>
 
@@ -52,13 +55,18 @@ enum errc request_find_home(struct request *request) {
     const enum errc code = identity_home_find(request->service, &home);
 
     request->route = route_here();
-    if (code != OK || home.region[0] == '\0' || request->skips_home) {
+    if (code != OK || request->skips_home) {
         return code;
+    }
+    if (home.region[0] == '\0' && !home.is_moving) {
+        request->is_deactivation = home.is_grouped && asks_deactivation(request);
+        return OK;
     }
     if (!is_first_node(request)) {
         const bool runs_here =
             !home.is_moved || (request->from == FROM_NODE && asks_deactivation(request));
 
+        request->skips_home = runs_here && home.is_grouped;
         return runs_here ? OK : identity_home_is_moving(&home, &request->err);
     }
     if (request->home_until_ms == 0) {
@@ -72,6 +80,32 @@ enum errc request_find_home(struct request *request) {
     }
     request->route = route_to_region(ROUTE_HOME, home.region);
     return OK;
+}
+
+enum errc request_depend_on_home(struct request *request) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    struct view *view = view_new(request->service->engine);
+    const enum errc code = view != NULL ? view_identity_group(view, &groups) : ERR_NO_MEMORY;
+
+    view_free(view);
+    request->dependencies = NULL;
+    if (code != OK || groups == NULL || groups->items[0]->is_leaving || request->skips_home) {
+        return code;
+    }
+    return group_role(groups->items[0], groups->region, NULL) == GROUP_PRIMARY
+               ? request_depend_on(request, groups->items[0], IDENTITY_GROUP)
+               : identity_home_is_moving(&(struct identity_home){.is_grouped = true},
+                                         &request->err);
+}
+
+/* Returns true if a change was never sent, because the home that this region knows is down. A
+ * failover may be about to replace that home. */
+static bool has_missed_home(const struct request *request) {
+    struct identity_home home;
+
+    return request->route.kind == ROUTE_HOME && request->call != NULL && !request->waiter.is_out &&
+           request->call->code != OK && request->call->is_unsent && !request->is_deactivation &&
+           identity_home_find(request->service, &home) == OK && home.is_grouped;
 }
 
 /* Returns the response that the home or the leader has given if its status begins with `status`. */
@@ -112,7 +146,7 @@ bool request_retries_home(struct request *request) {
         return false;
     }
     const uint64_t now_ms = world_mono_ms(request->service->world);
-    const bool is_moving = was_refused_by_move(request);
+    const bool is_moving = was_refused_by_move(request) || has_missed_home(request);
 
     if (!is_moving || (request->home_until_ms != 0 && now_ms >= request->home_until_ms)) {
         if (!request->is_deactivation || !(is_moving || has_home_failed(request))) {

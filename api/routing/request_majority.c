@@ -263,13 +263,20 @@ static enum errc explain(struct request *request, const struct dependency *depen
     AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
     const uint64_t id = dependency->barrier.id;
     struct view *view = view_new(request->service->engine);
-    const bool is_read =
-        view != NULL && view_groups(view, &groups) == OK && view_group_log(view, id, &log) == OK;
+    const bool is_read = view != NULL && view_all_groups(view, &groups) == OK &&
+                         view_group_log(view, id, &log) == OK;
     const Redoubt__Group *group = is_read ? groups_find_id(groups, id) : NULL;
 
     view_free(view);
     if (group == NULL) {
         return err_default(err, has_changed ? ERR_OUTCOME_UNKNOWN : ERR_UNAVAILABLE);
+    }
+    if (config_is_of_identities(group->config)) {
+        return err_set(err, has_changed ? ERR_OUTCOME_UNKNOWN : ERR_UNAVAILABLE,
+                       "%sNo majority of the regions has answered %s as the home of the "
+                       "identities. Check them with `redoubt status`, and try again.",
+                       has_changed ? "The outcome of the request is not known. " : "",
+                       request->service->region);
     }
     const char *cause = dependency->item.ack == GROUP_ACK_UNSTORABLE
                             ? describe_unstorable(request, dependency, group, log)
@@ -327,7 +334,8 @@ enum step_result request_confirm(struct request *request, enum errc code) {
 }
 
 static enum step_result await_tickets(struct request *request) {
-    waiter_majority(&request->waiter, &request->dependencies->wait, MAJORITY_WAIT_MS);
+    waiter_majority(&request->waiter, &request->dependencies->wait,
+                    request->is_deactivation ? DEACTIVATION_MS : MAJORITY_WAIT_MS);
     return request_wait(request, AT_AWAIT_MAJORITY);
 }
 
@@ -415,7 +423,8 @@ enum step_result step_await_majority(struct request *request) {
     const bool reports_each = request->task != NULL && request->task->on_unstorable != NULL;
     const struct dependency *unconfirmed = find_unconfirmed(request, !reports_each);
 
-    if (unconfirmed != NULL) {
+    /* A deactivation leaves a record that reaches every region later, so it needs no majority. */
+    if (unconfirmed != NULL && !(request->is_deactivation && unconfirmed->is_change)) {
         return unconfirmed->item.ack == GROUP_ACK_UNKNOWN && discard_answer(request)
                    ? request_await_primary(request)
                    : fail_unconfirmed(request, unconfirmed);

@@ -174,6 +174,7 @@ static void read_mode(const Redoubt__Group *group, const Redoubt__GroupLog *log,
         return;
     }
     ret->voters = group_count_voters(config);
+    ret->distrusts_restarts = !config->has_trusts_restarts;
     ret->is_joining = own == NULL || own->is_joining || !group->has_copy;
     ret->is_recovering = group_is_recovering(group, log);
     ret->failed = log->failed;
@@ -252,6 +253,25 @@ enum errc group_summaries_read(struct engine *engine, const struct group_conflic
     }
     if (code == OK && *ret != NULL) {
         add_conflicts(conflicts, *ret, ret_n);
+    }
+    view_free(view);
+    return code;
+}
+
+enum errc group_summary_of_identities(struct engine *engine, int64_t now_ms,
+                                      struct identities_summary *ret) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(lost_changes_release) Redoubt__LostChanges *lost = NULL;
+    struct view *view = view_new(engine);
+    enum errc code = view != NULL ? view_identity_group(view, &groups) : ERR_NO_MEMORY;
+
+    code = code == OK ? view_lost_changes(view, &lost) : code;
+    *ret =
+        (struct identities_summary){.is_grouped = groups != NULL && !groups->items[0]->is_leaving,
+                                    .lost_changes = lost != NULL ? lost->count : 0,
+                                    .lost_withdrawals = lost != NULL ? lost->withdrawals : 0};
+    if (code == OK && ret->is_grouped) {
+        code = read_group(view, groups->items[0], groups->region, now_ms, &ret->group);
     }
     view_free(view);
     return code;

@@ -38,4 +38,7 @@ MUSTCHECK enum errc group_summaries_read(struct engine *engine,
 /* Replaces the metrics of all groups. Only a metrics collector may call this function. */
 void group_metrics_set(const struct group_summary *reports, size_t n);
 
+MUSTCHECK enum errc group_summary_of_identities(struct engine *engine, int64_t now_ms,
+                                                struct identities_summary *ret);
+
 #endif

@@ -30,6 +30,7 @@ static const struct json_member report_members[] = {
     {"conflicts", MEMBER_COUNT, AT(conflicts)},
     {"acks", MEMBER_TEXT, AT(acks)},
     {"automatic", MEMBER_BOOL, AT(is_automatic)},
+    {"distrusts_restarts", MEMBER_FLAG, AT(distrusts_restarts)},
     {"voters", MEMBER_POSITIVE, AT(voters)},
     {"joining", MEMBER_FLAG, AT(is_joining)},
     {"recovering", MEMBER_FLAG, AT(is_recovering)},

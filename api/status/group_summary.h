@@ -52,6 +52,8 @@ struct group_summary {
     uint64_t conflicts; /* in this region */
     char acks[16];      /* "1" or "majority"; a release without this option reports "" */
     bool is_automatic;
+    bool distrusts_restarts; /* the group needs a majority, and nobody has chosen its rule for
+                                restarts */
     /* The following members are set only in a group that needs a majority. */
     uint64_t voters;
     bool is_joining, is_recovering; /* these and `failed` describe the reporting region */
@@ -65,6 +67,14 @@ struct group_summary {
     char deposed[LIMIT_REGION_NAME + 1];
     struct group_member_summary members[LIMIT_GROUP_MEMBERS];
     size_t n_members;
+};
+
+/* The state of the identities in one region. */
+struct identities_summary {
+    bool is_grouped;
+    struct group_summary group; /* valid with `is_grouped` */
+    uint64_t lost_changes;
+    uint64_t lost_withdrawals; /* the lost changes that may have withdrawn a right */
 };
 
 extern const struct json_struct group_summary_json;

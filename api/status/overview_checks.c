@@ -257,5 +257,7 @@ enum errc overview_region_checks_read(const struct service *service,
     free(result);
     add_key_failures(checks);
     add_backups(service, checks);
-    return code;
+    return code == OK ? group_summary_of_identities(service->engine, world_wall_ms(service->world),
+                                                    &checks->identities)
+                      : code;
 }

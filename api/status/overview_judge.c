@@ -544,6 +544,7 @@ static void judge_region(struct judge *judge) {
     judge_nodes_and_backups(judge);
     judge_peers(judge);
     judge_failover_groups(judge);
+    judge_identities(judge);
     judge_secrets(judge);
 }
 

@@ -58,6 +58,11 @@ void judge_recovering(struct judge *judge, const struct group_summary *group,
                       const struct group_member_summary *member);
 void judge_last_takeover(struct judge *judge, const struct group_summary *group);
 
+void judge_restarts(struct judge *judge, const struct group_summary *group);
+/* Returns true if `a` is the better of two reports of one group. */
+bool judge_knows_more(const struct group_summary *a, const struct group_summary *b);
+
+void judge_identities(struct judge *judge);
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);
 

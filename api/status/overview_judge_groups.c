@@ -25,7 +25,7 @@ static int rank_of(const struct group_summary *report) {
 }
 
 /* Epochs are ordered by their time first: the later of two failovers may have the lower number. */
-static bool knows_more(const struct group_summary *a, const struct group_summary *b) {
+bool judge_knows_more(const struct group_summary *a, const struct group_summary *b) {
     if (a->began_ms != b->began_ms) {
         return a->began_ms > b->began_ms;
     }
@@ -38,7 +38,7 @@ const struct group_summary *overview_group_source(const struct overview *overvie
 
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct group_summary *report = judge_find_group(&overview->regions[i], group);
-        if (report != NULL && (best == NULL || knows_more(report, best))) {
+        if (report != NULL && (best == NULL || judge_knows_more(report, best))) {
             best = report;
         }
     }
@@ -218,6 +218,7 @@ void judge_failover_groups(struct judge *judge) {
             judge_primary(judge, group);
             judge_agreement(judge, group);
             judge_last_takeover(judge, group);
+            judge_restarts(judge, group);
             for (size_t k = 0; k < group->n_members; k++) {
                 judge_member(judge, group, &group->members[k]);
             }

@@ -1,5 +1,6 @@
 /* Evaluates the failover groups that need a majority. */
 #include "api/status/overview_judge.h"
+#include "model/levels.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -176,5 +177,18 @@ void judge_last_takeover(struct judge *judge, const struct group_summary *group)
                group->name, group->deposed, group->primary);
         ADVISE(judge, "The primary stays in %s. To move it back: redoubt switchover --to %s",
                group->primary, group->deposed);
+    }
+}
+
+void judge_restarts(struct judge *judge, const struct group_summary *group) {
+    if (group->distrusts_restarts && group->voters > 2 &&
+        judge->region->level >= LEVEL_OF_TRUSTED_RESTARTS) {
+        REPORT(judge, PROBLEM_GROUP_DISTRUSTS_RESTARTS,
+               "Writes to the failover group %s stop if one region restarts while another is away.",
+               group->name);
+        ADVISE(judge,
+               "To change that: redoubt failover-group update %s --trust-restarts. To keep the "
+               "stricter rule, use --no-trust-restarts.",
+               group->name);
     }
 }

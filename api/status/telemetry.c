@@ -126,6 +126,22 @@ static void collect_leader(const struct service *service, const struct node_stat
     }
 }
 
+static void set_identity_metrics(const struct service *service, bool leads) {
+    struct identities_summary identities;
+    const bool is_known =
+        leads && group_summary_of_identities(service->engine, world_wall_ms(service->world),
+                                             &identities) == OK;
+
+    metric_unset(METRIC_DIRECTORY_LOST);
+    metric_unset(METRIC_DIRECTORY_WRITABLE);
+    if (is_known) {
+        metric_set(METRIC_DIRECTORY_LOST, (int64_t)identities.lost_changes);
+    }
+    if (is_known && identities.is_grouped) {
+        metric_set(METRIC_DIRECTORY_WRITABLE, identities.group.is_writable);
+    }
+}
+
 static void collect_groups(const struct telemetry *telemetry, const struct node_status *status) {
     const struct service *service = telemetry->service;
     const bool leads = status->leader != 0 && status->leader == status->id;
@@ -142,6 +158,7 @@ static void collect_groups(const struct telemetry *telemetry, const struct node_
         }
     }
     group_metrics_set(reports, n);
+    set_identity_metrics(service, leads);
     if (census != NULL && census->counted_ms == 0) {
         metric_unset(METRIC_GROUP_CONFLICTS);
     }

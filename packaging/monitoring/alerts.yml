@@ -408,6 +408,25 @@ groups:
           summary: Region {{ $labels.region }} gets no changes of users, keys and policies from their home region.
           description: Access keys that were revoked since then still work here. The leader's log gives the reason. If the home is lost, follow docs/disasters.md.
 
+      - alert: RedoubtIdentitiesUnwritable
+        expr: max by (job, region) (redoubt:node and on (job, instance) redoubt_identity_writable == 0)
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          problems: identities_unwritable
+          summary: Users, keys and policies cannot be changed through region {{ $labels.region }}.
+          description: Their home does not answer, or has no majority. Access keys can still be deactivated. redoubt status says how to go on.
+
+      - alert: RedoubtIdentityChangesLost
+        expr: max by (job, region) (redoubt:node and on (job, instance) redoubt_identity_lost_changes > 0)
+        labels:
+          severity: critical
+        annotations:
+          problems: identity_changes_lost
+          summary: A move of the home has undone changes of users, keys or policies that region {{ $labels.region }} had.
+          description: A withdrawn right may work again. Run redoubt region lost-identities in that region.
+
       - alert: RedoubtKeyExchangeFailing
         expr: |
           max by (job, region, peer) (

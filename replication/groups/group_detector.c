@@ -20,7 +20,7 @@ enum {
      * after HEALTH_UNABLE_MS, so a single slow sync causes no failover. */
     SYNC_MS = 1500,
     RETRY_MS = 1000,
-    PROPOSALS_MAX = 2 * LIMIT_GROUPS,
+    PROPOSALS_MAX = 2 * ALL_GROUPS_MAX,
     PROPOSAL_WAIT_MS = 100,
 };
 
@@ -40,7 +40,7 @@ struct bulletin {
     bool is_able;
     uint64_t made_ms;
     Redoubt__Groups *groups; /* owned; the opinions borrow from it */
-    Redoubt__GroupOpinion opinions[LIMIT_GROUPS];
+    Redoubt__GroupOpinion opinions[ALL_GROUPS_MAX];
     size_t n_opinions;
 };
 
@@ -49,7 +49,7 @@ struct group_detector {
     void (*wake)(void *arg);
     void *arg;
     struct group_probes probes;
-    struct watched_group groups[LIMIT_GROUPS];
+    struct watched_group groups[ALL_GROUPS_MAX];
     size_t n_groups;
     struct mailbox *applied; /* proposals that are back */
     size_t n_proposals;
@@ -149,8 +149,11 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
 
     for (size_t i = 0; i < config->n_members && i < LIMIT_GROUP_MEMBERS; i++) {
         if (strcmp(config->members[i]->region, scene->region) != 0) {
-            scene->witnesses[scene->n_witnesses++] = group_probes_witness(
-                &detector->probes, watched->id, config->members[i]->region, scene->now_ms);
+            struct group_witness *witness = &scene->witnesses[scene->n_witnesses++];
+
+            *witness = group_probes_witness(&detector->probes, watched->id,
+                                            config->members[i]->region, scene->now_ms);
+            witness->is_paused = witness->is_paused && !config_is_of_identities(config);
         }
     }
     Redoubt__GroupOpinion *opinion = &bulletin->opinions[bulletin->n_opinions++];
@@ -224,7 +227,7 @@ static enum errc visit_group(struct group_detector *detector, const struct view 
 static void align_groups(struct group_detector *detector, const Redoubt__Groups *groups) {
     const size_t n = groups != NULL ? groups->n_items : 0;
 
-    CHECK(n <= LIMIT_GROUPS);
+    CHECK(n <= ALL_GROUPS_MAX);
     for (size_t i = 0; i < n; i++) {
         const uint64_t id = groups->items[i]->id;
         size_t at = i;
@@ -259,7 +262,7 @@ static bool can_serve(const struct group_detector *detector) {
 static void run_round(struct group_detector *detector) {
     struct bulletin bulletin = {.made_ms = detector->round_ms};
     struct view *view = view_new(detector->options->engine);
-    enum errc code = view != NULL ? view_groups(view, &bulletin.groups) : ERR_NO_MEMORY;
+    enum errc code = view != NULL ? view_all_groups(view, &bulletin.groups) : ERR_NO_MEMORY;
 
     detector->has_work = false;
     if (code == OK) {
@@ -314,7 +317,7 @@ unsigned group_detector_tick(struct group_detector *detector, struct node *leade
 
 static int answer_from(struct bulletin *bulletin, const char *from, uint64_t now_ms,
                        struct buf *out) {
-    Redoubt__GroupOpinion *items[LIMIT_GROUPS];
+    Redoubt__GroupOpinion *items[ALL_GROUPS_MAX];
     Redoubt__GroupOpinions answer = REDOUBT__GROUP_OPINIONS__INIT;
 
     answer.items = items;

@@ -40,7 +40,7 @@ static enum errc append_report(const struct view *view, const Redoubt__Group *gr
 
 enum errc group_discovery_answer(const struct view *view, const char *asker, struct buf *out) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
-    enum errc code = view_groups(view, &groups);
+    enum errc code = view_all_groups(view, &groups);
 
     for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
         const Redoubt__Group *group = groups->items[i];
@@ -72,7 +72,7 @@ bool group_discovery_join(struct job *job, const struct buf *response) {
     struct wire_memory memory;
     unsigned level = 0;
     bool is_done =
-        view != NULL && view_level(view, &level) == OK && view_groups(view, &groups) == OK;
+        view != NULL && view_level(view, &level) == OK && view_all_groups(view, &groups) == OK;
 
     view_free(view);
     wire_memory_init(&memory, LIMIT_PEER_DECODE);

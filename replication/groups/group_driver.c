@@ -14,7 +14,7 @@
 #include <string.h>
 
 enum {
-    LANES_MAX = LIMIT_GROUPS * (2 * LIMIT_GROUP_MEMBERS + 2),
+    LANES_MAX = ALL_GROUPS_MAX * (2 * LIMIT_GROUP_MEMBERS + 2),
     IDLE_MS = 60 * 1000,
     /* Under load a page collects the changes of this long, and so saves commits in both regions. */
     GAP_MS = 5,
@@ -114,6 +114,7 @@ static uint64_t stance_of(const struct group_message *message) {
 static uint64_t situation_of(const struct group_message *message) {
     const Redoubt__GroupPeer *to = message->to;
     const char *suspects = to->suspects_cursor != NULL ? to->suspects_cursor : "";
+    const char *staged = to->staged != NULL && to->staged->after != NULL ? to->staged->after : "";
     const uint64_t numbers[] = {
         stance_of(message),
         epoch_digest(to->epoch),
@@ -127,6 +128,8 @@ static uint64_t situation_of(const struct group_message *message) {
         (uint64_t)to->is_recovering,
         (uint64_t)to->knows_promises,
         key_hash(0, suspects, strlen(suspects)),
+        to->marked,
+        key_hash(to->staged != NULL ? to->staged->revision : 0, staged, strlen(staged)),
     };
 
     return digest_of(numbers, ARRAY_LEN(numbers));
@@ -231,10 +234,11 @@ static bool send_message(struct group_driver *driver, struct group_lane *lane,
     return true;
 }
 
-/* Returns true if clients wait for the member's response to a page. */
+/* Returns true if clients wait for the member's response to a page. The pages of a long transfer of
+ * the identities depend on each other's responses. */
 static bool is_pipelined(const struct group_message *message) {
     return message->group->config->acks_majority && message->has_page &&
-           group_is_led_by(message->group, message->region);
+           message->to->staged == NULL && group_is_led_by(message->group, message->region);
 }
 
 /* Returns the number of messages that all groups await from the lane's region. The groups share
@@ -402,6 +406,13 @@ static void drive_steps(struct group_driver *driver, const struct group_message 
     }
 }
 
+/* A pause of replication must not delay the withdrawal of a right. */
+static bool is_paused(const struct group_driver *driver, const Redoubt__Group *group,
+                      const char *region) {
+    return !config_is_of_identities(group->config) &&
+           peer_client_is_paused(driver->shared.options->client, region);
+}
+
 static enum errc drive_group(struct group_driver *driver, struct group_message base) {
     AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
     enum errc code = view_group_log(base.view, base.group->id, &log);
@@ -420,7 +431,7 @@ static enum errc drive_group(struct group_driver *driver, struct group_message b
         message.to = log->peers[i];
         message.after = message.to->cursor;
         if (lane != NULL && group_window_has_room(&lane->window) &&
-            !peer_client_is_paused(driver->shared.options->client, lane->region)) {
+            !is_paused(driver, base.group, lane->region)) {
             drive_member(driver, lane, &message);
         }
     }
@@ -436,7 +447,7 @@ static void drive_groups(struct group_driver *driver) {
                                  .now_ms = world_wall_ms(options->world)};
     struct view *view = view_new(options->engine);
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
-    enum errc code = view != NULL ? view_groups(view, &groups) : ERR_NO_MEMORY;
+    enum errc code = view != NULL ? view_all_groups(view, &groups) : ERR_NO_MEMORY;
 
     base.view = view;
     for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {

@@ -1,5 +1,6 @@
 #include "replication/groups/group_page.h"
 
+#include "replication/directory_page.h"
 #include "replication/replicated_fields.h"
 #include "replication/wire.h"
 #include "state/commands/groups/group_report.h"
@@ -182,7 +183,7 @@ static bool is_held(const struct writer *writer, const char *name) {
     const struct group_message *message = writer->message;
     const Redoubt__GroupHandover *handover = message->group->handover;
 
-    return writer->is_primary &&
+    return writer->is_primary && message->log->identities == NULL &&
            test_holds_block(message->holds, name, message->region, message->to->region) &&
            (handover == NULL || strcmp(handover->epoch->region, message->to->region) != 0);
 }
@@ -202,6 +203,36 @@ static enum errc append_held(struct writer *writer, uint64_t stamp, char *name) 
     return append_item(writer, &item);
 }
 
+/* Completes `item` with the next page of the identities: the member's unfinished transfer, or the
+ * changes since its newest mark, or else the beginning of a whole copy. */
+static enum errc append_identities(struct writer *writer, Redoubt__WireItem *item) {
+    const struct group_message *message = writer->message;
+    const struct directory_eyes eyes = {
+        .region = message->region, .view = message->view, .keyring = message->keyring};
+    const Redoubt__IdentityMark *mark =
+        identity_mark_at(message->log->identities, message->to->marked);
+    Redoubt__DirectoryPlace marked = REDOUBT__DIRECTORY_PLACE__INIT;
+    Redoubt__IdentityPart part = REDOUBT__IDENTITY_PART__INIT;
+    AUTO(buf_fini) struct buf page;
+
+    buf_init(&page, DIRECTORY_PAGE_MAX);
+    part.from = group_peer_agrees(message->group, message->to) ? message->to->staged : NULL;
+    if (part.from == NULL && mark != NULL) {
+        FIELD_SET(&part, since, mark->stamp);
+        marked.revision = mark->revision;
+    }
+    const enum errc code = directory_page_write(&eyes, part.has_since ? &marked : part.from, &page);
+
+    FIELD_SET(item, directory_page, ((ProtobufCBinaryData){.len = page.len, .data = page.data}));
+    item->identities = &part;
+    writer->item.known_min = 1; /* no other member's page may copy the item */
+    writer->item.known_max = 0;
+    const enum errc appended = code == OK ? append_item(writer, item) : code;
+
+    item->identities = NULL;
+    return appended;
+}
+
 static enum errc append_change(struct writer *writer, uint64_t stamp,
                                const Redoubt__GroupChange *change, uint64_t known) {
     const struct group_message *message = writer->message;
@@ -211,6 +242,9 @@ static enum errc append_change(struct writer *writer, uint64_t stamp,
     item.account = message->group->config->account;
     item.name = change->name;
     FIELD_SET(&item, generation, stamp);
+    if (message->log->identities != NULL) {
+        return writer->n_items == 0 ? append_identities(writer, &item) : OK;
+    }
     if (change->is_deleted) {
         FIELD_SET(&item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
         FIELD_SET(&item, force, change->is_contested);
@@ -331,6 +365,9 @@ static enum errc append_suspect(struct writer *writer, const Redoubt__GroupPendi
     item.name = pending->name;
     item.ballot = pending->ballot;
     FIELD_SET(&item, generation, pending->ballot->stamp);
+    if (message->log->identities != NULL) {
+        return append_identities(writer, &item);
+    }
     const enum errc code = view_secret(message->view, item.account, item.name, &secret);
 
     if (code != OK) {

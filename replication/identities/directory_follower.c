@@ -555,8 +555,12 @@ static void begin_in_view(struct directory_follower *follower, struct node *node
     } else if (follower->moving_since_ms == 0) {
         follower->moving_since_ms = now_ms(follower);
     }
-    if (head->overridden != NULL &&
-        (follower->options.home == NULL || strcmp(follower->options.home, head->overridden) != 0)) {
+    if (head->is_grouped && follower->options.home != NULL) {
+        follower->current_ms = 0;
+        rest(follower, LIMIT_DIRECTORY_ASK_MS); /* jobs/identity_keeper.c sets the age */
+    } else if (head->overridden != NULL &&
+               (follower->options.home == NULL ||
+                strcmp(follower->options.home, head->overridden) != 0)) {
         propose(follower, node, directory_follow_new(head->move, NULL, false));
     } else if (is_home && is_own(follower, wanted)) {
         watch(follower);
@@ -589,7 +593,7 @@ static void look(struct directory_follower *follower, struct node *node) {
     }
     if (code != OK || head == NULL) {
         rest(follower, code == OK ? LIMIT_DIRECTORY_ASK_MS : IDLE_MS);
-    } else if (follower->state == ANSWERED) {
+    } else if (follower->state == ANSWERED && !head->is_grouped) {
         take_answer_in_view(follower, node, &eyes, head);
     } else {
         begin_in_view(follower, node, head);

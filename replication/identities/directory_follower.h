@@ -11,7 +11,6 @@
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
 #include "net/peer_client.h"
-#include "replication/region_event.h"
 #include "replication/ship_board.h"
 #include "storage/engine/engine.h"
 
@@ -28,7 +27,6 @@ struct directory_follower_options {
     struct peer_regions *regions; /* among which a later home may be; NULL: none */
     const struct world *world;
     struct ship_board *board; /* a decision on the board interrupts a wait; may be NULL */
-    struct region_auditor auditor;
 };
 
 /* Returns owned; NULL without memory. */

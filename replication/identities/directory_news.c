@@ -2,7 +2,6 @@
 
 #include "base/log.h"
 #include "replication/identities/directory_losses.h"
-#include "replication/identities/directory_takeover.h"
 #include "replication/identities/sign_out_exchange.h"
 
 #include <poll.h>
@@ -31,10 +30,8 @@ struct directory_news {
     uint64_t due_ms;
     struct proposal *proposal; /* not NULL while the node has a command */
     struct mailbox *recorded;
-    struct directory_takeover *takeover;
-    bool is_takeover; /* `proposal` is an automatic move that this region has decided */
-    bool is_move;     /* `proposal` follows a move */
-    bool has_moved;   /* see directory_news_take_move */
+    bool is_move;   /* `proposal` follows a move */
+    bool has_moved; /* see directory_news_take_move */
 };
 
 static bool is_member(const struct directory_follower_options *options, const char *region) {
@@ -51,6 +48,9 @@ bool directory_news_has_move(const struct directory_follower_options *options,
     }
     if (strcmp(move->home, options->region) != 0) {
         return true;
+    }
+    if (move->is_of_group) {
+        return false; /* this region has lost the group, and has to get its changes back from it */
     }
     /* If the move names this region as both the new home and the source, following it makes this
      * region the home without copying anything. That is safe only with a complete copy of the
@@ -99,14 +99,6 @@ static void propose(struct directory_news *news, struct node *node, struct propo
 
 static void take_recorded(struct directory_news *news) {
     if (news->proposal != NULL && mailbox_drain(news->recorded) != NULL) {
-        const struct proposal *proposal = news->proposal;
-
-        /* If the leadership was lost, the next leader may still commit the move. */
-        if (news->is_takeover && (proposal->code == OK ? proposal->result->code == OK
-                                                       : proposal->code == ERR_OUTCOME_UNKNOWN)) {
-            directory_takeover_report(news->takeover);
-        }
-        news->is_takeover = false;
         news->has_moved = news->has_moved || news->is_move;
         proposal_free(news->proposal);
         news->proposal = NULL;
@@ -153,11 +145,9 @@ static void take_answer(struct source *source, struct node *node, const struct v
                          directory_answer_read(&answer, source->region, call->response.data,
                                                call->response.len) == OK;
 
-    if (call->code == OK && call->status < 500) {
-        directory_takeover_note(news->takeover, source->region,
-                                is_read && directory_page_level(answer.page) >= LEVEL_OF_HOME_MOVES
-                                    ? answer.page
-                                    : NULL);
+    if (is_read) {
+        peer_regions_note_level(news->options->regions, source->region,
+                                directory_page_level(answer.page));
     }
     if (is_read ? directory_page_level(answer.page) < LEVEL_OF_HOME_MOVES
                 : call->code == OK && call->status < 500) {
@@ -246,16 +236,6 @@ static bool has_answer(const struct directory_news *news) {
     return false;
 }
 
-static void poll_takeover(struct directory_news *news, struct node *node, const struct view *view,
-                          const Redoubt__Directory *head) {
-    Redoubt__DirectoryMove move;
-
-    if (news->proposal == NULL && directory_takeover_poll(news->takeover, view, head, &move)) {
-        propose(news, node, directory_follow_new(&move, news->options->home, false));
-        news->is_move = news->is_takeover = news->proposal != NULL;
-    }
-}
-
 static void look(struct directory_news *news, struct node *node, uint64_t now_ms) {
     struct view *view = view_new(news->options->engine);
     Redoubt__Directory *head = NULL;
@@ -276,7 +256,6 @@ static void look(struct directory_news *news, struct node *node, uint64_t now_ms
         news->due_ms = now_ms + LIMIT_DIRECTORY_ASK_MS;
         if (is_ready) {
             ask_all(news, head, level, now_ms);
-            poll_takeover(news, node, view, head);
         }
     }
     redoubt__directory__free_unpacked(head, NULL);
@@ -288,7 +267,6 @@ uint64_t directory_news_tick(struct directory_news *news, struct node *node) {
 
     take_recorded(news);
     if (node == NULL || news->options->home == NULL || news->options->regions == NULL) {
-        directory_takeover_reset(news->takeover);
         return news->proposal != NULL ? WAIT_MS : UINT64_MAX;
     }
     if (news->proposal == NULL && (now_ms >= news->due_ms || has_answer(news))) {
@@ -315,10 +293,7 @@ struct directory_news *directory_news_new(const struct directory_follower_option
         news->sources[i].news = news;
     }
     news->recorded = mailbox_new(1);
-    news->takeover = directory_takeover_new(options);
-    if (news->recorded == NULL || news->takeover == NULL) {
-        directory_takeover_free(news->takeover);
-        mailbox_free(news->recorded);
+    if (news->recorded == NULL) {
         free(news);
         return NULL;
     }
@@ -337,7 +312,6 @@ void directory_news_free(struct directory_news *news) {
     for (size_t i = 0; i < ARRAY_LEN(news->sources); i++) {
         end_call(&news->sources[i]);
     }
-    directory_takeover_free(news->takeover);
     mailbox_free(news->recorded);
     free(news);
 }

@@ -19,6 +19,7 @@ struct directory_site directory_site_of_page(const Redoubt__DirectoryPage *page)
                                   .home = page->home,
                                   .epoch = page->epoch,
                                   .level = directory_page_level(page),
+                                  .is_grouped = page->is_grouped,
                                   .is_configured_home = page->has_began,
                                   .began = page->began};
 
@@ -38,6 +39,7 @@ struct directory_site directory_site_of_head(const Redoubt__Directory *head, con
                                   .home = head->home,
                                   .epoch = head->epoch,
                                   .level = level,
+                                  .is_grouped = head->is_grouped,
                                   .is_configured_home =
                                       setting != NULL && strcmp(setting, region) == 0,
                                   .began = head->began};

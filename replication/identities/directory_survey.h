@@ -1,5 +1,5 @@
-/* Evaluates what several regions report about the home of the identities. A move by command and an
- * automatic move choose their source and their epoch with these functions, which are pure. */
+/* Evaluates what several regions report about the home of the identities. A move by command chooses
+ * its source and its epoch with these functions, which are pure. */
 #ifndef REPLICATION_IDENTITIES_DIRECTORY_SURVEY_H
 #define REPLICATION_IDENTITIES_DIRECTORY_SURVEY_H
 
@@ -13,6 +13,7 @@ struct directory_site {
     unsigned level;
     Redoubt__DirectoryMove move;     /* its epoch is 0 if the region follows no move */
     Redoubt__DirectoryPlace reached; /* its epoch is 0 if the region has had no complete copy */
+    bool is_grouped;                 /* the region is in the group of the identities */
     bool is_configured_home;         /* [identity] home names the region itself */
     uint64_t began;                  /* the first revision in a configured home's store */
 };

@@ -3,6 +3,7 @@
 #include "base/world.h"
 #include "server/command/command.h"
 #include "server/command/progress.h"
+#include "storage/groups/groups.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -11,6 +12,7 @@
 enum {
     POLL_MS = 50,
     STALL_MS = 30 * 1000, /* the wait for a first copy ends if nothing has moved for this long */
+    IDENTITIES_MS = 1500,
     MAPPINGS_TEXT = 64 * 1024,
 };
 
@@ -176,7 +178,9 @@ static void print_group(struct cli *cli, const json_t *group) {
     size_t i;
 
     cli_sentence(cli,
-                 member_is(group, "prefix", "")
+                 member_is(group, "name", IDENTITY_GROUP)
+                     ? "The built-in group {name} has all users, access keys, roles and policies."
+                 : member_is(group, "prefix", "")
                      ? "The group {name} has all secrets of account {account}."
                      : "The group {name} has the secrets {prefix}* of account {account}.",
                  group);
@@ -284,6 +288,34 @@ static enum errc await_first_copy(struct cli *cli, struct err *err) {
     }
 }
 
+static bool identities_follow(const json_t *identities, const json_t *group) {
+    return member_bool(identities, "is_settled") &&
+           member_bool(identities, "automatic") == member_bool(group, "automatic") &&
+           json_array_size(member_get(identities, "members")) ==
+               json_array_size(member_get(group, "members"));
+}
+
+/* The identities follow a change of the group within a moment, if their home is a member. The wait
+ * is short and cannot fail, because `redoubt status` reports identities that stay unprotected. */
+static void await_identities(struct cli *cli) {
+    AUTO(json_text_release) json_t *request = MEMBERS("group", IDENTITY_GROUP);
+    AUTO(json_text_release) json_t *group = NULL;
+    AUTO(json_text_release) json_t *identities = NULL;
+    const uint64_t until_ms = world_mono_ms(world_system()) + IDENTITIES_MS;
+    struct err ignored = {.code = OK};
+
+    if (describe(cli, false, &group, &ignored) != OK || !member_bool(group, "is_settled") ||
+        !member_bool(group, "trusts_restarts")) {
+        return;
+    }
+    while (!(server_call(&cli->server, "DescribeFailoverGroup", request, &identities, &ignored) ==
+                 OK &&
+             identities_follow(identities, group)) &&
+           world_mono_ms(world_system()) < until_ms) {
+        (void)poll(NULL, 0, POLL_MS);
+    }
+}
+
 static void set_mappings(struct cli *cli, const char *member, char *const *words, size_t n) {
     AUTO(buf_fini) struct buf text;
 
@@ -377,6 +409,9 @@ static enum errc run_create(struct cli *cli, struct err *err) {
         return code;
     }
     code = await_first_copy(cli, err);
+    if (code == OK) {
+        await_identities(cli);
+    }
     if (code == OK && !cli->is_json) {
         print(stdout,
               member_bool(answer, "is_changed")
@@ -433,6 +468,10 @@ static enum errc run_update(struct cli *cli, struct err *err) {
         return code;
     }
     code = arg_given(cli, "add-region") ? await_first_copy(cli, err) : OK;
+    if (code == OK && (arg_given(cli, "add-region") || arg_given(cli, "remove-region") ||
+                       arg_on(cli, "automatic"))) {
+        await_identities(cli);
+    }
     if (code == OK && !cli->is_json) {
         print_update(cli, answer);
     }

@@ -437,7 +437,41 @@ static enum errc run_move_home(struct cli *cli, struct err *err) {
     return OK;
 }
 
+static enum errc run_lost_identities(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *reply = NULL;
+
+    member_set_text(cli->request, "how", arg_on(cli, "acknowledge") ? "" : "dry-run");
+    const enum errc code =
+        server_call(&cli->server, "AcknowledgeLostIdentities", cli->request, &reply, err);
+
+    if (code == OK && cli->is_json) {
+        out_json(cli, reply);
+    } else if (code == OK && member_int(reply, "count") == 0) {
+        cli_sentence(cli, "{region} knows of no lost change of identities.", reply);
+    } else if (code == OK) {
+        out_table(cli, COLUMNS(COL("ENTRY", "entry"), COL("LOST CHANGE", "change")),
+                  member_get(reply, "changes"));
+        cli_sentence(cli,
+                     arg_on(cli, "acknowledge")
+                         ? "Lost changes: {count}. `redoubt status` no longer reports them."
+                         : "Lost changes: {count}. Repeat those that you need, and then run this "
+                           "command with --acknowledge.",
+                     reply);
+    }
+    return code;
+}
+
 const struct command identity_commands[] = {
+    {.words = "region lost-identities",
+     .summary = "List the changes of identities that a move of their home has undone",
+     .description = "Run this in the region that `redoubt status` names. Only a forced move and a "
+                    "move with --acks 1 can lose a change.",
+     .args = ARGS(
+         OPT_SERVER,
+         OPT_SWITCH("acknowledge", "Forget the list, so that `redoubt status` stops reporting it"),
+         OPT_JSON),
+     .example = "\n--acknowledge",
+     .run = run_lost_identities},
     {.words = "region move-home",
      .summary = "Make a region the home of users, access keys, roles and policies",
      .description = "Run this in any region. No change is lost, unless --force is given and the "

@@ -88,7 +88,8 @@ static bool directory_secret_may_come(struct txn *txn, const Redoubt__DirectoryE
            bytes_are_equal(secret.sealed, present.sealed);
 }
 
-static bool secrets_may_come(struct txn *txn, Redoubt__DirectoryEntry *const *entries, size_t n) {
+bool directory_secrets_may_come(struct txn *txn, Redoubt__DirectoryEntry *const *entries,
+                                size_t n) {
     for (size_t i = 0; i < n; i++) {
         if (!directory_secret_may_come(txn, entries[i])) {
             return false;
@@ -147,8 +148,8 @@ static void directory_delete(struct txn *txn, Redoubt__Directory *directory, cha
     }
 }
 
-static bool directory_places_are_equal(const Redoubt__DirectoryPlace *a,
-                                       const Redoubt__DirectoryPlace *b) {
+bool directory_places_are_equal(const Redoubt__DirectoryPlace *a,
+                                const Redoubt__DirectoryPlace *b) {
     if (a == NULL || b == NULL) {
         return a == b;
     }
@@ -156,9 +157,7 @@ static bool directory_places_are_equal(const Redoubt__DirectoryPlace *a,
            texts_are_equal(a->after, b->after);
 }
 
-/* Sets this region's cursor into the home's directory to a copy of `place`, which may be NULL. */
-static void directory_set_place(Redoubt__Directory *directory,
-                                const Redoubt__DirectoryPlace *place) {
+void directory_set_place(Redoubt__Directory *directory, const Redoubt__DirectoryPlace *place) {
     if (directory->place != NULL) {
         redoubt__directory_place__free_unpacked(directory->place, NULL);
     }
@@ -302,6 +301,10 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
         return;
     }
     directory = state_directory(txn, context);
+    if (directory->is_waiting) {
+        refuse(result, ERR_UNAVAILABLE, DIRECTORY_IS_MOVING ". Nothing was changed. Try again.");
+        return;
+    }
     if (strcmp(directory->home, context->region) != 0 && directory_move(directory) != NULL) {
         refuse(result, ERR_UNAVAILABLE,
                DIRECTORY_IS_MOVING " to %s. Nothing was changed. Try again.",
@@ -319,7 +322,8 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
             return;
         }
     }
-    if (!secrets_may_come(txn, change->puts, change->n_puts) || !groups_are_there(txn, change)) {
+    if (!directory_secrets_may_come(txn, change->puts, change->n_puts) ||
+        !groups_are_there(txn, change)) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }
@@ -341,29 +345,45 @@ static bool place_is_valid(const Redoubt__DirectoryPlace *place) {
            (place->after == NULL || text_is_within(place->after, 1, LIMIT_DIRECTORY_NAME));
 }
 
-static bool copy_is_valid(const Redoubt__DirectoryCopy *copy) {
+bool directory_copied_are_valid(Redoubt__DirectoryEntry *const *puts, size_t n_puts,
+                                char *const *deletes, size_t n_deletes) {
     struct directory_name name;
 
-    if (!text_is_within(copy->home, 1, LIMIT_REGION_NAME) || !copy->has_revision ||
-        copy->to == NULL || !place_is_valid(copy->to) ||
-        (copy->from != NULL && !place_is_valid(copy->from)) ||
-        copy->n_puts > LIMIT_DIRECTORY_PAGE || copy->n_deletes > LIMIT_DIRECTORY_PAGE) {
+    if (n_puts > LIMIT_DIRECTORY_PAGE || n_deletes > LIMIT_DIRECTORY_PAGE) {
         return false;
     }
-    for (size_t i = 0; i < copy->n_puts; i++) {
-        const Redoubt__DirectoryEntry *entry = copy->puts[i];
+    for (size_t i = 0; i < n_puts; i++) {
+        const Redoubt__DirectoryEntry *entry = puts[i];
         if (entry->has_revision || entry->has_epoch || !directory_name_of(&name, entry) ||
             redoubt__directory_entry__get_packed_size(entry) > directory_entry_max(entry)) {
             return false;
         }
     }
-    for (size_t i = 0; i < copy->n_deletes; i++) {
-        if (!text_is_within(copy->deletes[i], 1, LIMIT_DIRECTORY_NAME) ||
-            directory_kind_of(copy->deletes[i]) == DIRECTORY_KINDS) {
+    for (size_t i = 0; i < n_deletes; i++) {
+        if (!text_is_within(deletes[i], 1, LIMIT_DIRECTORY_NAME) ||
+            directory_kind_of(deletes[i]) == DIRECTORY_KINDS) {
             return false;
         }
     }
     return true;
+}
+
+static bool copy_is_valid(const Redoubt__DirectoryCopy *copy) {
+    return text_is_within(copy->home, 1, LIMIT_REGION_NAME) && copy->has_revision &&
+           copy->to != NULL && place_is_valid(copy->to) &&
+           (copy->from == NULL || place_is_valid(copy->from)) &&
+           directory_copied_are_valid(copy->puts, copy->n_puts, copy->deletes, copy->n_deletes);
+}
+
+void directory_take_copied(struct txn *txn, Redoubt__Directory *directory,
+                           const Redoubt__DirectoryCopy *copy) {
+    for (size_t at = 0; at < copy->n_deletes; at += LIMIT_DIRECTORY_COMMAND) {
+        const size_t left = copy->n_deletes - at;
+
+        directory_delete(txn, directory, copy->deletes + at,
+                         left < LIMIT_DIRECTORY_COMMAND ? left : LIMIT_DIRECTORY_COMMAND);
+    }
+    directory_put_copied(txn, directory, copy);
 }
 
 void directory_copy_apply(struct txn *txn, const struct apply_context *context,
@@ -375,17 +395,17 @@ void directory_copy_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     directory = state_directory(txn, context);
-    if (strcmp(directory->home, copy->home) != 0 || strcmp(copy->home, context->region) == 0 ||
+    if (directory->is_grouped || strcmp(directory->home, copy->home) != 0 ||
+        strcmp(copy->home, context->region) == 0 ||
         !directory_places_are_equal(directory->place, copy->from) ||
         directory->revision != copy->revision || copy->to->epoch < directory->epoch ||
-        !secrets_may_come(txn, copy->puts, copy->n_puts)) {
+        !directory_secrets_may_come(txn, copy->puts, copy->n_puts)) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }
     directory->has_epoch = true;
     directory->epoch = copy->to->epoch;
-    directory_delete(txn, directory, copy->deletes, copy->n_deletes);
-    directory_put_copied(txn, directory, copy);
+    directory_take_copied(txn, directory, copy);
     directory_set_place(directory, copy->to);
     directory->handed_over = false;
     txn_put_directory(txn, directory);
@@ -415,7 +435,8 @@ void directory_home_apply(struct txn *txn, const struct apply_context *context,
     const bool takes_over = strcmp(home->home, context->region) == 0;
 
     /* A command that was built before this region followed a move must not undo the move. */
-    if (strcmp(directory->home, home->former_home) != 0 || directory->epoch != home->former_epoch ||
+    if (directory->is_grouped || strcmp(directory->home, home->former_home) != 0 ||
+        directory->epoch != home->former_epoch ||
         (move != NULL && strcmp(move->home, home->home) != 0 &&
          (takes_over || directory_is_moving(directory)))) {
         refuse_default(result, ERR_OUTDATED);

@@ -249,8 +249,10 @@ static void merge_one(struct records *records, const Redoubt__Deactivation *item
     if (entry == NULL || !entry->access_key->active) {
         return;
     }
-    /* A home learns of its own deletion from another region only after it has been restored. */
-    if (is_home && has_new_deletion && texts_are_equal(record->deleted_by, region)) {
+    /* A home learns of its own deletion from another region only after it has been restored.
+     * In a group, the other members give that deletion back. */
+    if (is_home && !records->directory->is_grouped && has_new_deletion &&
+        texts_are_equal(record->deleted_by, region)) {
         undo_deletion(record);
     }
     if (is_in_force(record, entry->access_key)) {

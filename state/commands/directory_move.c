@@ -3,6 +3,7 @@
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
 #include "state/commands/directory_inner.h"
+#include "state/commands/identities/identity_group.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 
@@ -65,8 +66,14 @@ static bool may_apply(const Redoubt__Directory *directory, const char *region,
                strcmp(directory->move->home, move->home) == 0;
     }
     return directory_move_is_news(directory, move) &&
-           (!follow->only_at_home ||
-            (strcmp(directory->home, region) == 0 && directory->epoch < move->epoch));
+           (!follow->only_at_home || (strcmp(directory->home, region) == 0 &&
+                                      !directory->is_waiting && directory->epoch < move->epoch));
+}
+
+/* A member of the group of the identities repeats that group's move to record its setting. */
+static bool records_setting(const Redoubt__Directory *directory,
+                            const Redoubt__DirectoryFollow *follow) {
+    return directory->is_grouped && follow->move->is_of_group && follow->setting != NULL;
 }
 
 void directory_follow_apply(struct txn *txn, const struct apply_context *context,
@@ -78,9 +85,19 @@ void directory_follow_apply(struct txn *txn, const struct apply_context *context
         return;
     }
     directory = state_directory(txn, context);
+    if (records_setting(directory, follow)) {
+        text_set(&directory->overridden, follow->setting);
+        txn_put_directory(txn, directory);
+        return;
+    }
     if (!may_apply(directory, context->region, follow)) {
         refuse_default(result, ERR_OUTDATED);
         return;
+    }
+    if (directory->is_grouped) {
+        identities_dissolve(txn, context);
+        directory_release(&directory);
+        directory = state_directory(txn, context);
     }
     if (follow->setting != NULL) {
         adopt(directory, context->region, follow);

@@ -129,6 +129,16 @@ uint64_t group_whole(const Redoubt__GroupLog *log) {
     return log->pending > 0 && log->floor < log->complete ? log->floor : log->complete;
 }
 
+const Redoubt__IdentityMark *identity_mark_at(const Redoubt__IdentityLog *identities,
+                                              uint64_t stamp) {
+    for (size_t i = identities != NULL ? identities->n_marks : 0; i-- > 0;) {
+        if (identities->marks[i]->stamp <= stamp) {
+            return identities->marks[i];
+        }
+    }
+    return NULL;
+}
+
 bool group_has_waited(int64_t since_ms, int64_t now_ms, int64_t wait_ms) {
     return since_ms != 0 && (now_ms - since_ms >= wait_ms || since_ms - now_ms >= wait_ms);
 }

@@ -40,6 +40,10 @@ bool group_is_sought_by(const Redoubt__Group *group, const char *region);
 bool group_peer_agrees(const Redoubt__Group *group, const Redoubt__GroupPeer *peer);
 /* Returns the stamp up to which this region has every change, and no name is pending. */
 uint64_t group_whole(const Redoubt__GroupLog *log);
+/* Returns the newest mark whose stamp is at most `stamp`, or NULL. `identities` may be NULL. */
+const Redoubt__IdentityMark *identity_mark_at(const Redoubt__IdentityLog *identities,
+                                              uint64_t stamp);
+
 /* Returns true if `since_ms` is set and at least `wait_ms` away, also if the clock was set back. */
 bool group_has_waited(int64_t since_ms, int64_t now_ms, int64_t wait_ms);
 

@@ -3,6 +3,8 @@
 #include "base/bytes.h"
 #include "storage/txn_inner.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* The second byte of a key. These numbers are stored, and must never change. */
@@ -14,11 +16,14 @@ enum row_kind {
     ROW_CHANGE = 4,
     ROW_TOMBSTONE = 5,
     ROW_PENDING = 6,
+    ROW_IDENTITY_GROUP = 7,
+    ROW_STAGED = 8,
+    ROW_LOST_CHANGES = 9,
 };
 
-static void key_of_groups(struct key *out) {
+static void key_of_row(struct key *out, enum row_kind kind) {
     key_begin(out, KEY_SPACE_GROUP);
-    out->data[out->len++] = ROW_GROUPS;
+    out->data[out->len++] = (uint8_t)kind;
 }
 
 static void key_add_number(struct key *key, uint64_t number) {
@@ -27,8 +32,7 @@ static void key_add_number(struct key *key, uint64_t number) {
 }
 
 static void key_of_group(struct key *out, enum row_kind kind, uint64_t id) {
-    key_begin(out, KEY_SPACE_GROUP);
-    out->data[out->len++] = (uint8_t)kind;
+    key_of_row(out, kind);
     key_add_number(out, id);
 }
 
@@ -66,9 +70,42 @@ enum errc view_groups(const struct view *view, Redoubt__Groups **ret) {
     struct key key;
     enum errc code = OK;
 
-    key_of_groups(&key);
+    key_of_row(&key, ROW_GROUPS);
     *ret = view_get(view, true, &key, RECORD_GROUPS, &code);
     return code;
+}
+
+enum errc view_identity_group(const struct view *view, Redoubt__Groups **ret) {
+    struct key key;
+    enum errc code = OK;
+
+    key_of_row(&key, ROW_IDENTITY_GROUP);
+    *ret = view_get(view, true, &key, RECORD_GROUPS, &code);
+    return code;
+}
+
+enum errc view_all_groups(const struct view *view, Redoubt__Groups **ret) {
+    AUTO(groups_release) Redoubt__Groups *built_in = NULL;
+    enum errc code = view_groups(view, ret);
+
+    code = code == OK ? view_identity_group(view, &built_in) : code;
+    if (built_in == NULL || built_in->n_items == 0) {
+        return code;
+    }
+    if (*ret == NULL) {
+        *ret = built_in;
+        built_in = NULL;
+        return OK;
+    }
+    Redoubt__Group **items =
+        realloc((*ret)->items, ((*ret)->n_items + 1) * sizeof(Redoubt__Group *));
+
+    if (items == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    items[(*ret)->n_items++] = built_in->items[--built_in->n_items];
+    (*ret)->items = items;
+    return OK;
 }
 
 enum errc view_left_group(const struct view *view, uint64_t id, Redoubt__Group **ret) {
@@ -204,7 +241,7 @@ const char *txn_group_changes(const struct txn *txn) {
 void txn_put_groups(struct txn *txn, const Redoubt__Groups *groups) {
     struct key key;
 
-    key_of_groups(&key);
+    key_of_row(&key, groups->is_built_in ? ROW_IDENTITY_GROUP : ROW_GROUPS);
     if (groups->n_items > 0) {
         txn_put(txn, &key, RECORD_GROUPS, &groups->base);
     } else {
@@ -274,4 +311,64 @@ void txn_delete_group_pending(struct txn *txn, uint64_t id, const char *name) {
 
     CHECK(key_of_name(&key, ROW_PENDING, id, name));
     txn_delete(txn, &key);
+}
+
+/* --- The rows that only the group of the identities has --- */
+
+enum errc view_each_staged_entry(const struct view *view,
+                                 void (*take)(void *arg, const char *name,
+                                              Redoubt__DirectoryEntry *entry),
+                                 void *arg) {
+    struct key prefix;
+    struct scan scan;
+
+    key_of_row(&prefix, ROW_STAGED);
+    scan_begin(&scan, view, &prefix, NULL);
+    while (scan_row(&scan)) {
+        Redoubt__DirectoryEntry *entry = scan_message(&scan, RECORD_DIRECTORY_ENTRY);
+        char name[LIMIT_DIRECTORY_NAME + 1];
+
+        if (entry != NULL) {
+            (void)snprintf(name, sizeof(name), "%.*s", (int)(scan.key_len - prefix.len),
+                           (const char *)scan.key + prefix.len);
+            take(arg, name, entry);
+        }
+    }
+    return scan_outcome(&scan, "reading the staged identities");
+}
+
+void txn_put_staged_entry(struct txn *txn, const char *name, const Redoubt__DirectoryEntry *entry) {
+    struct key key;
+
+    key_of_row(&key, ROW_STAGED);
+    CHECK(key_add_text(&key, name, LIMIT_DIRECTORY_NAME));
+    if (entry != NULL) {
+        txn_put(txn, &key, RECORD_DIRECTORY_ENTRY, &entry->base);
+    } else {
+        txn_delete(txn, &key);
+    }
+}
+
+void lost_changes_release(Redoubt__LostChanges **lost) {
+    redoubt__lost_changes__free_unpacked(*lost, NULL);
+}
+
+enum errc view_lost_changes(const struct view *view, Redoubt__LostChanges **ret) {
+    struct key key;
+    enum errc code = OK;
+
+    key_of_row(&key, ROW_LOST_CHANGES);
+    *ret = view_get(view, true, &key, RECORD_LOST_CHANGES, &code);
+    return code;
+}
+
+void txn_put_lost_changes(struct txn *txn, const Redoubt__LostChanges *lost) {
+    struct key key;
+
+    key_of_row(&key, ROW_LOST_CHANGES);
+    if (lost != NULL) {
+        txn_put(txn, &key, RECORD_LOST_CHANGES, &lost->base);
+    } else {
+        txn_delete(txn, &key);
+    }
 }

@@ -3,6 +3,7 @@
 #ifndef STORAGE_GROUPS_GROUPS_H
 #define STORAGE_GROUPS_GROUPS_H
 
+#include "base/limits.h"
 #include "model/levels.h"
 #include "storage/group.pb-c.h"
 #include "storage/txn.h"
@@ -14,8 +15,18 @@
 /* A change of any group is announced as a change of the outbox for one of these names, which no
  * region can have. GROUPS_WRITTEN means that only secrets have changed, and no group's record or
  * GroupLog. */
-#define GROUPS_CHANGED                  "*"
-#define GROUPS_WRITTEN                  "+"
+#define GROUPS_CHANGED "*"
+#define GROUPS_WRITTEN "+"
+
+/* The name of the built-in group of the identities, and of its only item. No other group or secret
+ * of that group's account, which is "", can have this name. */
+#define IDENTITY_GROUP "@identities"
+
+enum { ALL_GROUPS_MAX = LIMIT_GROUPS + 1 }; /* for view_all_groups */
+
+static inline bool config_is_of_identities(const Redoubt__GroupConfig *config) {
+    return config->has_model;
+}
 
 /* Sets an optional scalar field of a record. */
 #define FIELD_SET(record, field, value) ((record)->has_##field = true, (record)->field = (value))
@@ -27,8 +38,13 @@ void group_log_release(Redoubt__GroupLog **log);
 void group_pending_release(Redoubt__GroupPending **pending);
 void group_change_release(Redoubt__GroupChange **change);
 
-/* Sets *ret to NULL if this region is a member of no group. */
+/* Reads the groups of secrets. Sets *ret to NULL if this region is a member of none. */
 MUSTCHECK enum errc view_groups(const struct view *view, Redoubt__Groups **ret);
+/* Reads a list whose only item is the group of the identities, or NULL. That group has a row of its
+ * own, so requests for secrets do not decode it. */
+MUSTCHECK enum errc view_identity_group(const struct view *view, Redoubt__Groups **ret);
+/* Reads both lists as one, which must not be stored. The caller frees it also after an error. */
+MUSTCHECK enum errc view_all_groups(const struct view *view, Redoubt__Groups **ret);
 /* Reads the last record of a group that this region has left. */
 MUSTCHECK enum errc view_left_group(const struct view *view, uint64_t id, Redoubt__Group **ret);
 MUSTCHECK enum errc view_group_log(const struct view *view, uint64_t id, Redoubt__GroupLog **ret);
@@ -73,5 +89,19 @@ void txn_delete_group_change(struct txn *txn, uint64_t id, uint64_t stamp);
 void txn_put_group_tombstone(struct txn *txn, uint64_t id, const char *name, uint64_t stamp);
 void txn_put_group_pending(struct txn *txn, uint64_t id, const Redoubt__GroupPending *pending);
 void txn_delete_group_pending(struct txn *txn, uint64_t id, const char *name);
+
+/* Visits the staged entries in order of name. The callback takes ownership of `entry`. */
+MUSTCHECK enum errc view_each_staged_entry(const struct view *view,
+                                           void (*take)(void *arg, const char *name,
+                                                        Redoubt__DirectoryEntry *entry),
+                                           void *arg);
+/* An `entry` of NULL deletes the row. */
+void txn_put_staged_entry(struct txn *txn, const char *name, const Redoubt__DirectoryEntry *entry);
+
+void lost_changes_release(Redoubt__LostChanges **lost);
+/* Sets *ret to NULL if there are none. */
+MUSTCHECK enum errc view_lost_changes(const struct view *view, Redoubt__LostChanges **ret);
+/* A `lost` of NULL deletes the row. */
+void txn_put_lost_changes(struct txn *txn, const Redoubt__LostChanges *lost);
 
 #endif

@@ -1,35 +1,337 @@
-"""The home of the identities follows an automatic failover. tests/unit/replication/identities/directory_takeover.c has the cases in which
-it must stay."""
+"""The identities are a built-in failover group, and a restart of a member is not a restore (replication/GROUPS.md)."""
+import contextlib
+import json
+import shutil
+import time
+
+import botocore.exceptions
+import pytest
+
 import groups
 from administrator import records
-from cluster import REGIONS, Cluster, eventually
-from groups import EAST, EUROPE, WEST
-from test_directory import iam, is_home, users
+from cluster import ACCOUNT, REGIONS, Cluster, eventually
+from groups import EAST, EUROPE, GROUP, WEST
+from test_directory import is_home, knows, set_home, users
+from test_group_automatic import NAME, both_ways, links, write
+from timing import within
+
+IDENTITIES, OUTSIDE = "@identities", "ap-south-1"
+AUTOMATIC = ("--acks", "majority", "--automatic")
+
+pytestmark = pytest.mark.simulated
 
 
-def test_the_home_follows_an_automatic_failover_and_the_old_home_logs_its_losses():
-    with Cluster() as cluster:
+@contextlib.contextmanager
+def deployment(options=AUTOMATIC, regions=REGIONS, members=REGIONS):
+    with Cluster(regions) as cluster:
+        for config in map(cluster.config, cluster.nodes_of()):
+            config.write_text(config.read_text().replace("[node]", "[node]\nfaults = true"))
         cluster.start()
-        groups.create(cluster, options=("--acks", "majority", "--automatic", "--prefer", WEST))
+        if options is not None:
+            create_group(cluster, options, members)
+        yield cluster
+
+
+def create_group(cluster, options=AUTOMATIC, members=REGIONS):
+    groups.create(cluster, regions=members, options=options)
+    cluster.client(EAST, retries=3).create_secret(Name=NAME, SecretString="first")
+    settle(cluster, EAST)
+
+
+def settle(cluster, region, without=()):
+    eventually(lambda: groups.run(cluster, region, "failover-group", "show", IDENTITIES).returncode == 0, what="the group of the identities")
+    groups.wait_settled(cluster, region, without=without)
+    return groups.wait_settled(cluster, region, IDENTITIES, without)
+
+
+def iam(cluster, region, **more):
+    return cluster.client(region, service="iam", **more)
+
+
+def create_user(cluster, region, name):
+    """Repeats the call until the user is known to be safe."""
+    def is_acknowledged():
+        try:
+            return iam(cluster, region, read_timeout=2).create_user(UserName=name)
+        except botocore.exceptions.ClientError as error:
+            return error.response["Error"]["Code"] == "EntityAlreadyExists"
+        except botocore.exceptions.ReadTimeoutError:
+            return False
+    eventually(is_acknowledged, seconds=60, every=0.05, what=f"the user {name} in {region}")
+
+
+def status_of(call, **members):
+    with pytest.raises(botocore.exceptions.ClientError) as caught:
+        call(**members)
+    return caught.value.response["ResponseMetadata"]["HTTPStatusCode"]
+
+
+def expect_users(cluster, names, regions=REGIONS):
+    eventually(lambda: all(users(cluster, region) == set(names) for region in regions), what=f"the users {sorted(names)[:5]} in {regions}")
+
+
+def isolate(cluster, region):
+    cluster.spoil(links(*both_ways(*((region, other) for other in cluster.regions if other != region)), cut=True))
+
+
+def findings(cluster, region):
+    report = json.loads(groups.run(cluster, region, "status", "--json").stdout)
+    return {row["kind"]: row for row in report["problems"] + report["notices"]}
+
+
+def take_snapshot(cluster, region):
+    """Returns a function that puts the disk of the stopped region back."""
+    store, copy = cluster.node_data(region) / "store", cluster.folder / f"snapshot-{region}"
+    cluster.pause(region)
+    shutil.copytree(store, copy)
+    cluster.resume(region)
+
+    def put_back():
+        shutil.rmtree(store)
+        copy.rename(store)
+    return put_back
+
+
+def rebuild(cluster, region):
+    cluster.kill(region)
+    shutil.rmtree(cluster.node_data(region) / "store")
+    cluster.node_command(region, "bootstrap")
+
+
+# ---- the identities ----
+
+@pytest.mark.also_real
+def test_the_home_moves_with_the_primary_and_keeps_every_acknowledged_change():
+    with deployment((*AUTOMATIC, "--prefer", WEST)) as cluster:
+        cluster.spoil(links(*both_ways((EAST, WEST)), cut=True))
         for name in ("kept", "deleted"):
             iam(cluster, EAST).create_user(UserName=name)
-        eventually(lambda: all({"kept", "deleted"} <= users(cluster, region) for region in REGIONS), what="all regions have the users")
-        cluster.pause(WEST)
-        cluster.pause(EUROPE)
-        try:
-            iam(cluster, EAST).delete_user(UserName="deleted")
-            cluster.kill(EAST)
-        finally:
-            cluster.resume(WEST)
-            cluster.resume(EUROPE)
-
-        home = eventually(lambda: next((region for region in (WEST, EUROPE) if is_home(cluster, region)), None), 60, every=0.1, what="a new home")
-        assert groups.show(cluster, home)["primary"] == home
-        cluster.client(EUROPE, service="iam", retries=5).create_user(UserName="after")
+        iam(cluster, EAST).delete_user(UserName="deleted")
+        cluster.kill(EAST)
+        with within(6, "the first change of identities after the home's end"):
+            create_user(cluster, EUROPE, "after")
+        assert groups.show(cluster, WEST, IDENTITIES)["primary"] == WEST
+        cluster.spoil({})
         cluster.start(EAST)
-        eventually(lambda: {"kept", "deleted", "after"} <= users(cluster, EAST) and not is_home(cluster, EAST), what="the old home follows")
+        expect_users(cluster, {"kept", "after"})
+        eventually(lambda: is_home(cluster, WEST) and not is_home(cluster, EAST), what="the metric of the home")
 
-        [move] = [record["additionalEventData"] for record in records(cluster) if record["eventName"] == "IdentityHomeMoved"]
-        assert (move["formerHome"], move["home"], move["group"], move["epoch"]) == (EAST, home, groups.GROUP, "2")
-        assert "directory.automatic_move" in cluster.log_path(home).read_text()
+        moves = eventually(lambda: [record["additionalEventData"] for record in records(cluster) if record["eventName"] == "IdentityHomeMoved"])
+        assert {(move["formerHome"], move["home"], move["cause"]) for move in moves} == {(EAST, WEST, "automatic")}
+        assert "directory.automatic_move" in cluster.log_path(WEST).read_text()
+        assert [group["name"] for group in groups.command(cluster, WEST, "failover-group", "list")["groups"]] == [GROUP]
+
+
+def test_a_home_that_is_cut_off_acknowledges_only_deactivations():
+    with deployment() as cluster:
+        iam(cluster, EAST).create_user(UserName="alice")
+        key = iam(cluster, EAST).create_access_key(UserName="alice")["AccessKey"]
+        isolate(cluster, EAST)
+        assert status_of(iam(cluster, EAST).create_user, UserName="unknown") == 503
+        assert status_of(iam(cluster, EAST).create_user, UserName="unknown") == 503, "a refusal must not report a change that can be lost"
+        assert groups.run(cluster, EAST, "user", "create", "other").returncode == 1
+        with within(4, "a deactivation without a majority"):
+            iam(cluster, EAST).update_access_key(UserName="alice", AccessKeyId=key["AccessKeyId"], Status="Inactive")
+        assert not knows(cluster, EAST, key)
+        create_user(cluster, WEST, "after")
+        cluster.spoil({})
+        expect_users(cluster, {"alice", "after"})
+        eventually(lambda: not any(knows(cluster, region, key) for region in REGIONS), what="the key is inactive everywhere")
+        assert "identity_changes_lost" not in findings(cluster, EAST), "no acknowledged change was lost"
+
+
+@pytest.mark.parametrize("options", [AUTOMATIC, ()], ids=["automatic", "acks_1"])
+@pytest.mark.parametrize("damage", ["snapshot", "rebuild", "before_the_group"])
+def test_a_home_that_has_lost_data_gets_it_back(damage, options):
+    with deployment(None) as cluster:
+        iam(cluster, EAST).create_user(UserName="deleted")
+        put_back = take_snapshot(cluster, EAST) if damage == "before_the_group" else None
+        create_group(cluster, options)
+        put_back = take_snapshot(cluster, EAST) if damage == "snapshot" else put_back
+        iam(cluster, EAST).delete_user(UserName="deleted")
+        iam(cluster, EAST).create_user(UserName="kept")
+        value = write(cluster, EAST)
+        settle(cluster, EAST)
+        if put_back:
+            cluster.kill(EAST)
+            put_back()
+        else:
+            rebuild(cluster, EAST)
+        cluster.start(EAST)
+        assert status_of(cluster.client(EAST).create_secret, Name=NAME, SecretString="a second secret of that name") == 400
+        create_user(cluster, EAST, "after")
+        expect_users(cluster, {"kept", "after"})
+        settle(cluster, EAST)
+        assert {cluster.client(region).get_secret_value(SecretId=NAME)["SecretString"] for region in REGIONS} == {value}
+
+
+def test_a_long_transfer_becomes_visible_at_once():
+    """The users take several pages, both to the candidate and to the member that returns."""
+    names = {f"user-{number}" for number in range(1500)}
+    with deployment((*AUTOMATIC, "--prefer", WEST)) as cluster:
+        def count(region):
+            return len(groups.command(cluster, region, "user", "list")["Users"])
+        cluster.spoil(links(*both_ways((EAST, WEST)), cut=True))
+        document = cluster.folder / "people.json"
+        document.write_text(json.dumps({"accounts": {ACCOUNT: {"users": {name: {} for name in names}}}}))
+        groups.command(cluster, EAST, "apply", str(document))
+        rebuild(cluster, EAST)
+        cluster.spoil(links(*both_ways((EUROPE, WEST)), delay_ms=100))
+        for region in (WEST, EAST):
+            counts = set()
+            eventually(lambda: counts.add(count(region)) or len(names) in counts, seconds=60, every=0.02, what=f"the users in {region}")
+            assert counts <= {0, len(names)}
+            if region == WEST:
+                cluster.start(EAST)
+
+
+def test_a_forced_move_reports_its_losses_until_somebody_has_seen_them():
+    with deployment(()) as cluster:
+        for name in ("kept", "deleted"):
+            iam(cluster, EAST).create_user(UserName=name)
+        settle(cluster, EAST)
+        isolate(cluster, EAST)
+        iam(cluster, EAST).delete_user(UserName="deleted")
+        iam(cluster, EAST).create_user(UserName="created")
+        assert "force the move" in groups.run(cluster, WEST, "region", "move-home", WEST).stderr
+        moved = groups.command(cluster, WEST, "region", "move-home", WEST, "--force")
+        assert (moved["former_home"], moved["home"], moved["is_moved"], moved["may_lose_changes"]) == (EAST, WEST, True, True)
+        cluster.spoil({})
+        expect_users(cluster, {"kept", "deleted"})
+
+        assert eventually(lambda: findings(cluster, WEST).get("identity_changes_lost"))["urgent"]
         assert '/deleted" change="deleted"' in cluster.log_path(EAST).read_text()
+        expected = {f"user/{ACCOUNT}/created": "created", f"user/{ACCOUNT}/deleted": "deleted"}
+        for words in ((), ("--acknowledge",)):
+            lost = groups.command(cluster, EAST, "region", "lost-identities", *words)
+            assert {row["entry"]: row["change"] for row in lost["changes"]} == expected
+        assert "identity_changes_lost" not in findings(cluster, WEST)
+
+
+def test_the_identities_follow_the_members_and_options_of_the_group():
+    with deployment((), regions=(*REGIONS, OUTSIDE)) as cluster:
+        def expect(acks, *members):
+            def follows():
+                group = groups.show(cluster, WEST, IDENTITIES)
+                return (group["acks"], set(group["regions"].split(",")), group["is_settled"]) == (acks, set(members), True)
+            eventually(follows, what=f"--acks {acks} among {members}")
+        expect("1", *REGIONS)
+        groups.command(cluster, EAST, "failover-group", "update", GROUP, *AUTOMATIC, "--add-region", OUTSIDE)
+        expect("majority", *cluster.regions)
+        groups.switchover(cluster, WEST)
+        groups.command(cluster, WEST, "failover-group", "update", GROUP, "--remove-region", EAST)
+        expect("majority", WEST, EUROPE, OUTSIDE)
+        create_user(cluster, EAST, "through-the-former-home")
+        expect_users(cluster, {"through-the-former-home"}, cluster.regions)
+
+        assert "identities_unprotected" not in findings(cluster, WEST)
+        groups.command(cluster, WEST, "failover-group", "update", IDENTITIES, "--acks", "1")
+        time.sleep(2)
+        expect("1", WEST, EUROPE, OUTSIDE)
+        assert "identities_unprotected" in findings(cluster, WEST)
+        for words in (("failover-group", "delete", IDENTITIES), ("switchover", "--to", EUROPE, "--group", IDENTITIES),
+                      ("failover-group", "update", IDENTITIES, "--add-region", EAST), ("failover-group", "test", IDENTITIES)):
+            assert groups.run(cluster, WEST, *words).returncode == 1, words
+
+        groups.command(cluster, WEST, "failover-group", "delete", GROUP)
+        eventually(lambda: groups.run(cluster, WEST, "failover-group", "show", IDENTITIES).returncode == 1, what="the end of the group")
+        create_user(cluster, EUROPE, "after")
+        expect_users(cluster, {"through-the-former-home", "after"}, cluster.regions)
+
+
+def test_a_region_outside_the_group_follows_a_failover_and_can_become_the_home():
+    with deployment(regions=(*REGIONS, OUTSIDE)) as cluster:
+        cluster.kill(EAST)
+        create_user(cluster, OUTSIDE, "first")
+        cluster.start(EAST)
+        settle(cluster, EAST)
+        assert groups.command(cluster, EAST, "region", "move-home", OUTSIDE)["home"] == OUTSIDE
+        create_user(cluster, EAST, "second")
+        expect_users(cluster, {"first", "second"}, cluster.regions)
+        assert "move-home" in findings(cluster, WEST)["identities_unprotected"]["fix"]
+        groups.command(cluster, EAST, "region", "move-home", WEST)
+        assert settle(cluster, WEST)["primary"] == WEST
+        create_user(cluster, OUTSIDE, "third")
+        expect_users(cluster, {"first", "second", "third"}, cluster.regions)
+
+
+def test_a_changed_setting_still_moves_the_home():
+    with deployment(()) as cluster:
+        iam(cluster, EAST).create_user(UserName="before")
+        for region in (EUROPE, EAST, WEST):
+            set_home(cluster, region, EUROPE)
+        assert settle(cluster, EAST)["primary"] == EUROPE
+        create_user(cluster, WEST, "after")
+        expect_users(cluster, {"before", "after"})
+
+
+# ---- restarts ----
+
+@pytest.mark.parametrize("returning", [(EAST, WEST), (WEST, EUROPE)], ids=["with_the_primary", "without_it"])
+def test_two_of_three_regions_return_from_a_power_cut(returning):
+    with deployment() as cluster:
+        for region in REGIONS:
+            cluster.kill(region)
+        with within(5, "the first writes after the start"):
+            cluster.start(*returning, wait=False)
+            eventually(lambda: all(map(cluster.has_started, cluster.nodes_of(*returning))), every=0.02)
+            write(cluster, WEST)
+            create_user(cluster, WEST, "after")
+
+
+@pytest.mark.parametrize("damage", ["snapshot", "recover", "distrust"])
+def test_a_member_that_may_have_lost_a_write_is_no_majority(damage):
+    """Only WEST and the primary have the write. Without the primary, the two others must not take over."""
+    with deployment() as cluster:
+        if damage == "distrust":
+            groups.command(cluster, EAST, "failover-group", "update", GROUP, "--no-trust-restarts")
+        put_back = take_snapshot(cluster, WEST)
+        write(cluster, EAST)
+        time.sleep(4)  # EUROPE hears of a later state of WEST
+        cluster.spoil(links(*both_ways((EAST, EUROPE)), cut=True))
+        value = write(cluster, EAST)
+        cluster.kill(WEST)
+        cluster.kill(EAST)
+        if damage == "snapshot":
+            put_back()
+        elif damage == "recover":
+            cluster.node_command(WEST, "recover", "--yes")
+        cluster.start(WEST)
+        time.sleep(12)
+        assert groups.show(cluster, EUROPE)["primary"] == EAST and groups.states(cluster, EUROPE)[WEST] == "recovering"
+        cluster.spoil({})
+        cluster.start(EAST)
+        settle(cluster, EAST)
+        assert cluster.client(WEST).get_secret_value(SecretId=NAME)["SecretString"] == value
+
+
+@pytest.mark.parametrize("options", [("--acks", "majority"), ()], ids=["majority", "acks_1"])
+def test_a_primary_that_cannot_store_what_the_others_have_yields(options):
+    with deployment(options) as cluster:
+        put_back = take_snapshot(cluster, EAST)
+        for region in REGIONS:
+            kms = cluster.client(region, service="kms")
+            kms.create_alias(AliasName="alias/apps", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+        cluster.client(EAST).update_secret(SecretId=NAME, KmsKeyId="alias/apps", SecretString="new")
+        settle(cluster, EAST)
+        cluster.kill(EAST)
+        put_back()
+        cluster.start(EAST)
+        assert eventually(lambda: groups.show(cluster, WEST)["primary"] != EAST, what="another primary")
+        groups.wait_settled(cluster, WEST, without=[EAST])
+        assert [cluster.client(region).get_secret_value(SecretId=NAME)["SecretString"] for region in (WEST, EUROPE)] == ["new", "new"]
+        write(cluster, WEST)
+
+
+def test_a_conflict_that_lacks_no_value_clears_itself():
+    with deployment() as cluster:
+        def conflicts():
+            return {row["name"]: row["missing"] for row in groups.command(cluster, EAST, "failover-group", "conflicts")["conflicts"]}
+        repeated = {"SecretId": NAME, "SecretString": "repeated", "ClientRequestToken": "r" * 32}
+        cluster.client(EAST).create_secret(Name="app/other", SecretString="first")
+        isolate(cluster, EAST)
+        assert status_of(cluster.client(EAST).put_secret_value, **repeated) == 503
+        assert status_of(cluster.client(EAST).put_secret_value, SecretId="app/other", SecretString="never repeated") == 503
+        cluster.client(WEST, retries=5).put_secret_value(**repeated)
+        cluster.spoil({})
+        eventually(lambda: conflicts() == {"app/other": 1}, what="only the conflict with a missing value")

@@ -224,7 +224,8 @@ def test_a_region_restarts_while_another_is_lost(mode):
         site.cluster.kill(EUROPE)
         site.cluster.kill(WEST)
         start(site.cluster, WEST)
-        assert site.attempt(EAST, "meanwhile") != site.needs_majority
+        with within(FAILOVER_SECONDS, "the first write after the restart"):
+            site.write(EAST, "meanwhile")
         assert site.value(WEST) in ("first", "meanwhile")
         start(site.cluster, EUROPE)
         site.write(EAST, "after")

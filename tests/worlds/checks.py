@@ -5,9 +5,8 @@ from client import passes
 from facts import CANARY, VALUE_MARK, token
 from groups import GROUP
 
-# The first two limits are from the manual, and the others are our own choice.
+# The first limit is from the manual, and the others are our own choice.
 WRITES_SECONDS = 10
-IDENTITIES_SECONDS = 40  # the home moves after 30 seconds, and noticing its loss takes some more
 CURRENT_SECONDS = 10
 RETURN_SECONDS = 20  # for a region that has been stopped or cut off, whose peers call it less and less often
 CATCH_UP_SECONDS = 20
@@ -59,7 +58,7 @@ def check_service(world, nodes):
 def check_other_services(world, node):
     client, began = world.client.but(via=node), world.nemesis.last_change
     if world.plan.mode == "automatic" and {"users", "roles"} & set(world.plan.workloads):
-        check_call(world, "identity-writes", began + IDENTITIES_SECONDS, client, "iam:TagUser", UserName="reader",
+        check_call(world, "identity-writes", max(began + WRITES_SECONDS, world.nemesis.last_cure + RETURN_SECONDS), client, "iam:TagUser", UserName="reader",
                    **{"Tags.member.1.Key": "checked", "Tags.member.1.Value": token()})
     has_failed = any(violation.check == "key-calls" for violation in world.violations)
     if world.plan.mode == "automatic" and {"shared_keys", "local_keys"} & set(world.plan.workloads) and not has_failed:

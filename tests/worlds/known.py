@@ -32,33 +32,12 @@ KNOWN = [
     Known("wrong-clock", "A member passes on the refusals of a signing region whose clock is wrong.",
           "secret-kept identity-kept", "unanswered during-clock signing-region-away !local-key", (69, 46)),
 
-    Known("restart", "Writes stop if one region restarts while another is away.",
-          "writes", "restarted impaired", (2, 30)),
-    Known("unknown-group", "A member that has gone back to before its group answers as if it were right.",
-          "writes secret-kept", "before-group unknown-secret|wrong-state", (2, 30)),
-    Known("restored-primary", "Writes stop in a healthy group after a member has gone back to before a KMS key.",
-          "writes", "before-key !impaired", (64, 142)),
     Known("local-key", "A key that only one region has keeps restarted members from recovering, which takes the group's majority away.",
           "writes", "local-key !before-key", (244, 320)),
     Known("local-key-secret", "A secret under such a key does not fail over, and keeps a new member out.",
           "secret-kept replacement", "local-key keyed|during-destroy", (44, 79)),
     Known("lost-key", "A member that has gone back to before a key never gets that key again.",
           "writes secret-kept replacement", "before-key keyed|impaired", (68, 26)),
-    Known("lost-group", "A member that has gone back to before its group does not count for a majority.",
-          "writes secret-kept", "before-group", (75, 118)),
-
-    Known("returning-home", "A region that has made itself the home unheard returns, and erases changes that a majority had.",
-          "identity-kept", "seen-by-majority home-moved !snapshot !restore !rebuild", (980,)),
-    Known("cut-off-home", "A home acknowledges changes that only it has, and loses them.",
-          "identity-kept", "!seen-by-majority home-moved", (980, 25)),
-    Known("restored-home", "A home that goes back in time takes the identities of all regions back.",
-          IDENTITIES, "snapshot|restore", (40, 11)),
-    Known("rebuilt-home", "A rebuilt home stays the home, and has no identities.",
-          IDENTITIES, "rebuild", (68, 45)),
-    Known("sick-home", "A home whose disk hangs or whose clock is wrong is not replaced, so no identity can be changed.",
-          "identity-writes", "during-disk|during-clock", (69, 46)),
-    Known("silent-status", "`status` reports no problem after changes of identities have been lost.",
-          "status", "identity-lost", (40, 33)),
 ]
 
 

@@ -356,7 +356,7 @@ static enum errc commit_config(struct task *task) {
         .obstacles = {.present = true, .items = checks->obstacles.items, .n = checks->obstacles.n},
         GROUP_OPTIONS_OF(checks->config),
         .turned_off = list_turned_off(task)};
-    task->record.account = checks->config->account;
+    task->record.account = admin_text_or_null(checks->config->account);
     if (admin_how_has(((const struct in *)task->in)->how, "dry-run")) {
         task->record.is_skipped = true;
         return OK;
@@ -382,7 +382,8 @@ static enum errc commit_config(struct task *task) {
 static enum errc check_request(struct task *task) {
     const struct in *in = task->in;
 
-    if (!group_name_is_valid(in->group)) {
+    if (!group_name_is_valid(in->group) &&
+        (in->add_region == NULL || strcmp(in->group, IDENTITY_GROUP) != 0)) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "The name of a failover group consists of letters, digits, - and _ only.");
     }
@@ -575,6 +576,9 @@ static enum errc update_surveyed(struct task *task) {
     if (checks->config == NULL) {
         return ERR_NO_MEMORY;
     }
+    if (config_is_of_identities(group->config)) {
+        FIELD_SET(checks->config, is_customized, true);
+    }
     /* A region that is a member already is no error, so that the command can be repeated. */
     if (in->add_region[0] != '\0' && group_find_member(group->config, in->add_region) == NULL) {
         checks->newcomer = in->add_region;
@@ -583,8 +587,7 @@ static enum errc update_surveyed(struct task *task) {
         code = remove_member(task, checks->config, in->remove_region);
     }
     if (code == OK && in->trusts_restarts.present) {
-        checks->config->has_trusts_restarts = checks->config->trusts_restarts =
-            in->trusts_restarts.value;
+        FIELD_SET(checks->config, trusts_restarts, in->trusts_restarts.value);
         code = task_require_level(task, LEVEL_OF_TRUSTED_RESTARTS, "--trust-restarts");
     }
     code = code == OK ? complete_config(task, checks->config) : code;
@@ -603,6 +606,7 @@ static enum errc survey_then(struct task *task, unsigned timeout_ms, task_fn *th
     }
     checks->survey.name = ((const struct in *)task->in)->group;
     checks->survey.timeout_ms = timeout_ms;
+    checks->survey.allows_identities = true;
     return group_survey_run(task, then);
 }
 
@@ -621,6 +625,12 @@ static enum errc check_update(struct task *task) {
         return err_set(
             task->err, ERR_INVALID_PARAMETER,
             "An update adds one region, removes one region, or changes mappings or options.");
+    }
+    if (strcmp(in->group, IDENTITY_GROUP) == 0 &&
+        (members > 0 || in->keys[0] != '\0' || in->functions[0] != '\0' || in->reads[0] != '\0')) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "The group " IDENTITY_GROUP " takes its members from a failover group of "
+                       "its home, and has no mappings and no --reads.");
     }
     return check_request(task);
 }

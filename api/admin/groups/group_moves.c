@@ -2,8 +2,10 @@
  *
  * The task surveys the members, commits one order, and polls until the new primary takes writes.
  * Once the order is committed, the regions finish the move without the task. */
+#include "api/admin/groups/group_moves.h"
 #include "api/admin/groups/group_survey.h"
 #include "base/iso_time.h"
+#include "base/text.h"
 #include "model/secret_id.h"
 #include "storage/groups/group_quorum.h"
 
@@ -49,7 +51,40 @@ struct move {
     uint64_t until_ms;
     char *unreachable[LIMIT_GROUP_MEMBERS];
     size_t n_unreachable;
+    const struct in *in;
+    struct out *out;
+    struct identity_move *identities; /* NULL unless the move is a step of MoveIdentityHome */
 };
+
+static const struct in *in_of(const struct task *task) {
+    return ((const struct move *)task->work)->in;
+}
+
+static struct out *out_of(const struct task *task) {
+    return ((const struct move *)task->work)->out;
+}
+
+/* Ends a move, or its dry run, that has not failed. */
+static enum errc finish(struct task *task) {
+    struct identity_move *move = ((const struct move *)task->work)->identities;
+    const struct out *out = out_of(task);
+
+    if (move == NULL) {
+        return OK;
+    }
+    const struct group_survey *survey = task->work;
+
+    move->outcome =
+        (struct identity_move_outcome){.home = out->primary,
+                                       .epoch = survey->newest->epoch->began_ms,
+                                       .is_at_home = texts_are_equal(out->method, "none"),
+                                       .is_pending = out->is_pending.value,
+                                       .obstacle = out->obstacle,
+                                       .unreachable = admin_text_or_null(out->unreachable),
+                                       .may_lose_changes = out->may_lose_changes.value};
+    task->work = move->work;
+    return move->then(task);
+}
 
 static const char *handover_target(const struct member_state *state) {
     return state->group != NULL && state->group->handover != NULL
@@ -118,6 +153,12 @@ static enum errc refuse_stalled(struct task *task, const struct member_state *ca
     const char *group = candidate->group->config->name;
     const char *reason = stall_reason(task, candidate);
 
+    if (reason != NULL && config_is_of_identities(candidate->group->config)) {
+        return err_set(task->err, ERR_UNAVAILABLE,
+                       "The identities have no home. %s It takes over when that is corrected. "
+                       "Otherwise force the move.",
+                       reason);
+    }
     return reason == NULL
                ? ERR_NO_MEMORY
                : err_set(task->err, ERR_INVALID_REQUEST,
@@ -139,7 +180,7 @@ static enum errc order_failover(struct task *task, bool is_forced) {
     order.skipped = move->unreachable;
     order.n_skipped = move->n_unreachable;
     order.has_is_forced = order.is_forced = is_forced;
-    return group_order_send(task, ((const struct in *)task->in)->region, &order, await_move);
+    return group_order_send(task, in_of(task)->region, &order, await_move);
 }
 
 /* --- Waiting for the new primary --- */
@@ -157,7 +198,7 @@ static bool is_under_way(const struct group_survey *survey, const char *target) 
 /* Warns of missing changes if the new primary has stopped waiting for a member. This can happen
  * even if that member answered this command's earlier query. */
 static void note_missed(struct task *task, const Redoubt__GroupLog *log) {
-    struct out *out = task->out;
+    struct out *out = out_of(task);
 
     if (needs_majority(task->work) && !log->is_forced) {
         out->may_lose_changes = op_bool(false);
@@ -173,18 +214,18 @@ static void note_missed(struct task *task, const Redoubt__GroupLog *log) {
 }
 
 static enum errc members_polled(struct task *task) {
-    const char *target = ((const struct in *)task->in)->region;
+    const char *target = in_of(task)->region;
     struct move *move = task->work;
     const struct group_survey *survey = &move->survey;
     const struct member_state *state = group_survey_state(survey, target);
-    struct out *out = task->out;
+    struct out *out = out_of(task);
 
     out->primary = survey->newest->epoch->region;
     out->epoch = op_int((int64_t)survey->newest->epoch->number);
     if (takes_writes(survey, target)) {
         out->is_moved = op_bool(true);
         note_missed(task, state->log);
-        return OK;
+        return finish(task);
     }
     if (move->may_force && is_candidate(survey, state) && !has_promises(state) &&
         group_has_waited(state->log->waiting_ms, state->now_ms, PROMISE_MS)) {
@@ -206,7 +247,7 @@ static enum errc members_polled(struct task *task) {
     }
     if (world_mono_ms(task->service->world) >= move->until_ms) {
         out->is_pending = op_bool(true);
-        return OK;
+        return finish(task);
     }
     return task_pause(task, GROUP_POLL_MS, poll_members);
 }
@@ -219,14 +260,14 @@ static enum errc await_move(struct task *task) {
     struct move *move = task->work;
 
     move->until_ms = world_mono_ms(task->service->world) + WAIT_MS;
-    move->survey.skipped = ((const struct out *)task->out)->unreachable;
+    move->survey.skipped = out_of(task)->unreachable;
     return poll_members(task);
 }
 
 /* --- Choosing the method --- */
 
 static const char *target_obstacle(struct task *task, const struct member_state *target) {
-    const struct in *in = task->in;
+    const struct in *in = in_of(task);
     const struct group_survey *survey = task->work;
 
     if (survey->newest->config->is_deleted) {
@@ -317,8 +358,7 @@ static const char *handover_obstacle(struct task *task, const struct member_stat
         return obstacle;
     }
     /* A real switchover waits for the connection, which may just have come back. */
-    const bool waits =
-        !move->may_fail_over && !admin_how_has(((const struct in *)task->in)->how, "dry-run");
+    const bool waits = !move->may_fail_over && !admin_how_has(in_of(task)->how, "dry-run");
     return !waits && group_survey_is_cut_off(primary, target->region)
                ? arena_printf(task->arena,
                               "The primary %s does not reach %s. Repair that connection, or resume "
@@ -367,7 +407,7 @@ static int64_t best_complete_ms(const struct group_survey *survey) {
  * empty if the failover cannot lose any. */
 static const char *describe_loss(struct task *task, const struct member_state *target) {
     const struct move *move = task->work;
-    const struct out *out = task->out;
+    const struct out *out = out_of(task);
     const struct member_state *primary = group_survey_state(&move->survey, out->primary);
     const int64_t complete_ms = best_complete_ms(&move->survey);
     const bool is_lost = primary->group == NULL || group_survey_is_cut_off(primary, target->region);
@@ -394,20 +434,20 @@ static const char *describe_loss(struct task *task, const struct member_state *t
 }
 
 static enum errc refuse_move(struct task *task, const char *obstacle) {
-    const struct in *in = task->in;
-    struct out *out = task->out;
+    const struct in *in = in_of(task);
+    struct out *out = out_of(task);
 
     out->can_move = op_bool(false);
     out->obstacle = obstacle;
     return admin_how_has(in->how, "dry-run")
-               ? OK
+               ? finish(task)
                : err_set(task->err, ERR_INVALID_REQUEST, "The group %s cannot move to %s. %s",
                          in->group, in->region, obstacle);
 }
 
 static enum errc fail_over(struct task *task, const struct member_state *target) {
-    const struct in *in = task->in;
-    struct out *out = task->out;
+    const struct in *in = in_of(task);
+    struct out *out = out_of(task);
     const char *missing = describe_loss(task, target);
 
     if (missing == NULL) {
@@ -417,7 +457,7 @@ static enum errc fail_over(struct task *task, const struct member_state *target)
     out->missing = admin_text_or_null(missing);
     out->may_lose_changes = op_bool(out->missing != NULL);
     if (admin_how_has(in->how, "dry-run")) {
-        return OK;
+        return finish(task);
     }
     if (out->missing != NULL && !admin_how_has(in->how, "accept-data-loss")) {
         return err_set(task->err, ERR_INVALID_REQUEST,
@@ -443,9 +483,9 @@ static const char *find_complete_member(const struct group_survey *survey) {
 
 static enum errc fail_over_without_majority(struct task *task, const struct member_state *target,
                                             const char *obstacle) {
-    const struct in *in = task->in;
+    const struct in *in = in_of(task);
     struct move *move = task->work;
-    struct out *out = task->out;
+    struct out *out = out_of(task);
     const struct group_votes votes = group_survey_votes(&move->survey, NULL);
     const bool has_stalled = is_stalled(&move->survey, target);
     /* A stalled candidate may not reach the members that this region reaches. */
@@ -460,7 +500,7 @@ static enum errc fail_over_without_majority(struct task *task, const struct memb
                                                loss[0] != '\0' ? loss : "Changes may be missing.");
     out->note = writes_note(task);
     if (out->missing == NULL || admin_how_has(in->how, "dry-run")) {
-        return out->missing != NULL ? OK : ERR_NO_MEMORY;
+        return out->missing != NULL ? finish(task) : ERR_NO_MEMORY;
     }
     if (!admin_how_has(in->how, "accept-data-loss")) {
         return err_set(task->err, ERR_INVALID_REQUEST,
@@ -474,8 +514,8 @@ static enum errc fail_over_without_majority(struct task *task, const struct memb
 }
 
 static enum errc fail_over_majority_group(struct task *task, const struct member_state *target) {
-    const struct in *in = task->in;
-    struct out *out = task->out;
+    const struct in *in = in_of(task);
+    struct out *out = out_of(task);
     const char *complete = find_complete_member(task->work);
     const char *own = candidate_obstacle(task, target);
     const char *obstacle = majority_obstacle(task);
@@ -493,18 +533,18 @@ static enum errc fail_over_majority_group(struct task *task, const struct member
                                 : ERR_NO_MEMORY;
     }
     out->note = KEPT_ALL;
-    return admin_how_has(in->how, "dry-run") ? OK : order_failover(task, false);
+    return admin_how_has(in->how, "dry-run") ? finish(task) : order_failover(task, false);
 }
 
 static enum errc switch_over(struct task *task) {
-    const struct in *in = task->in;
+    const struct in *in = in_of(task);
     const struct group_survey *survey = task->work;
-    struct out *out = task->out;
+    struct out *out = out_of(task);
     Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
 
     out->method = "switchover";
     if (admin_how_has(in->how, "dry-run")) {
-        return OK;
+        return finish(task);
     }
     if (strcmp(handover_target(group_survey_state(survey, out->primary)), in->region) == 0) {
         return await_move(task);
@@ -518,7 +558,7 @@ static enum errc switch_over(struct task *task) {
 static enum errc begin_reply(struct task *task) {
     struct move *move = task->work;
     const Redoubt__Group *group = move->survey.newest;
-    struct out *out = task->out;
+    struct out *out = out_of(task);
     struct buf names;
 
     buf_init(&names, REGIONS_TEXT);
@@ -539,7 +579,7 @@ static enum errc begin_reply(struct task *task) {
                         .can_move = op_bool(true),
                         .may_lose_changes = op_bool(false),
                         .unreachable = task_keep_text(task, &names)};
-    task->record.account = group->config->account;
+    task->record.account = admin_text_or_null(group->config->account);
     return out->unreachable != NULL ? OK : ERR_NO_MEMORY;
 }
 
@@ -552,8 +592,7 @@ static bool wants_patience(struct task *task) {
     return survey->timeout_ms < GROUP_PATIENT_MS &&
            ((!move->may_fail_over &&
              !group_survey_state(survey, survey->newest->epoch->region)->answers) ||
-            (majority_obstacle(task) != NULL &&
-             !admin_how_has(((const struct in *)task->in)->how, "wait")));
+            (majority_obstacle(task) != NULL && !admin_how_has(in_of(task)->how, "wait")));
 }
 
 /* Returns true if an earlier order has taken effect, and only the target's last steps remain. */
@@ -568,10 +607,10 @@ static bool is_finishing(struct task *task, const struct member_state *target) {
 }
 
 static enum errc move_surveyed(struct task *task) {
-    const struct in *in = task->in;
+    const struct in *in = in_of(task);
     struct move *move = task->work;
     const struct member_state *target = group_survey_state(&move->survey, in->region);
-    struct out *out = task->out;
+    struct out *out = out_of(task);
 
     if (wants_patience(task)) {
         move->survey.timeout_ms = GROUP_PATIENT_MS;
@@ -593,13 +632,13 @@ static enum errc move_surveyed(struct task *task) {
         out->note = needs_majority(&move->survey) && !group_votes_suffice(&votes, true)
                         ? writes_note(task)
                         : NULL;
-        return OK;
+        return finish(task);
     }
     if (is_finishing(task, target)) {
         out->method = target->log->cause == REDOUBT__GROUP_CAUSE__GROUP_CAUSE_SWITCHOVER
                           ? "switchover"
                           : "failover";
-        return admin_how_has(in->how, "dry-run") ? OK : await_move(task);
+        return admin_how_has(in->how, "dry-run") ? finish(task) : await_move(task);
     }
     obstacle = handover_obstacle(task, target);
     if (obstacle == NULL) {
@@ -616,6 +655,17 @@ static enum errc move_surveyed(struct task *task) {
                                          : fail_over(task, target);
 }
 
+static enum errc begin_move(struct task *task, struct move *move) {
+    const struct in *in = move->in;
+
+    move->survey.name = in->group;
+    move->survey.timeout_ms = GROUP_PROBE_MS;
+    move->survey.awaited = in->region;
+    move->survey.skipped =
+        move->may_fail_over && admin_how_has(in->how, "wait") ? in->unreachable : NULL;
+    return group_survey_run(task, move_surveyed);
+}
+
 static enum errc move_group(struct task *task, bool may_fail_over) {
     const struct in *in = task->in;
     struct move *move = task_work_new(task, sizeof(*move), NULL);
@@ -623,13 +673,35 @@ static enum errc move_group(struct task *task, bool may_fail_over) {
     if (move == NULL) {
         return ERR_NO_MEMORY;
     }
-    move->may_fail_over = may_fail_over;
-    move->survey.name = in->group;
-    move->survey.timeout_ms = GROUP_PROBE_MS;
-    move->survey.awaited = in->region;
-    move->survey.skipped = may_fail_over && admin_how_has(in->how, "wait") ? in->unreachable : NULL;
+    *move = (struct move){.may_fail_over = may_fail_over, .in = in, .out = task->out};
     task->record.is_skipped = admin_how_has(in->how, "dry-run") || admin_how_has(in->how, "wait");
-    return group_survey_run(task, move_surveyed);
+    return begin_move(task, move);
+}
+
+enum errc group_move_identities(struct task *task, struct identity_move *identities,
+                                const char *how, task_fn *then) {
+    struct {
+        struct move move;
+        struct in in;
+        struct out out;
+    } *room = arena_alloc(task->arena, sizeof(*room));
+
+    if (room == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    room->in = (struct in){.group = IDENTITY_GROUP,
+                           .region = identities->region,
+                           .how = how,
+                           .unreachable = identities->outcome.unreachable};
+    room->move = (struct move){.survey.allows_identities = true,
+                               .may_fail_over = identities->may_fail_over,
+                               .in = &room->in,
+                               .out = &room->out,
+                               .identities = identities};
+    identities->work = task->work;
+    identities->then = then;
+    task->work = &room->move;
+    return begin_move(task, &room->move);
 }
 
 static enum errc check_move(struct task *task, const char *words) {

@@ -289,7 +289,8 @@ static enum errc describe_surveyed(struct task *task) {
         out->is_settled.value &=
             strcmp(member->state, "primary") == 0 || strcmp(member->state, "in-sync") == 0;
     }
-    return code == OK && ((const struct in *)task->in)->lists_key_matches.value
+    return code == OK && !config_is_of_identities(config) &&
+                   ((const struct in *)task->in)->lists_key_matches.value
                ? group_matches_run(task, describe_matches)
                : code;
 }
@@ -301,6 +302,7 @@ static enum errc describe_group(struct task *task) {
         return ERR_NO_MEMORY;
     }
     matches->survey.name = ((const struct in *)task->in)->group;
+    matches->survey.allows_identities = true;
     matches->survey.timeout_ms = LIMIT_PEER_CONNECT_MS;
     return group_survey_run(task, describe_surveyed);
 }

@@ -111,14 +111,23 @@ bool group_call_read(struct task *task, const struct peer_call *call, const stru
 
 /* --- This region's state --- */
 
-enum errc group_read_all(struct task *task, Redoubt__Groups **ret) {
-    const enum errc code = view_groups(task->view, ret);
-
+static enum errc keep_groups(struct task *task, enum errc code, Redoubt__Groups **ret) {
     if (code == OK && *ret != NULL && !op_keep(task->arena, *ret)) {
         *ret = NULL;
         return ERR_NO_MEMORY;
     }
     return code;
+}
+
+enum errc group_read_all(struct task *task, Redoubt__Groups **ret) {
+    return keep_groups(task, view_groups(task->view, ret), ret);
+}
+
+/* Reads the list that would have the group `name`. */
+static enum errc read_list_of(struct task *task, const char *name, Redoubt__Groups **ret) {
+    return strcmp(name, IDENTITY_GROUP) == 0
+               ? keep_groups(task, view_identity_group(task->view, ret), ret)
+               : group_read_all(task, ret);
 }
 
 struct name_list {
@@ -150,7 +159,8 @@ static const char *list_paused(struct task *task, const Redoubt__GroupConfig *co
 
     buf_init(&names, LIMIT_GROUP_MEMBERS * (LIMIT_REGION_NAME + 1) + 1);
     for (size_t i = 0; i < config->n_members; i++) {
-        if (peer_regions_is_paused(task->service->regions, config->members[i]->region)) {
+        if (!config_is_of_identities(config) &&
+            peer_regions_is_paused(task->service->regions, config->members[i]->region)) {
             buf_printf(&names, "%s%s", names.len > 0 ? "," : "", config->members[i]->region);
         }
     }
@@ -159,7 +169,7 @@ static const char *list_paused(struct task *task, const Redoubt__GroupConfig *co
 
 static enum errc read_own_state(struct task *task, const char *name, struct member_state *ret) {
     Redoubt__Groups *groups = NULL;
-    enum errc code = group_read_all(task, &groups);
+    enum errc code = read_list_of(task, name, &groups);
 
     *ret = (struct member_state){.region = task->service->region,
                                  .answers = true,
@@ -353,8 +363,14 @@ static enum errc survey_done(struct task *task) {
 enum errc group_survey_run(struct task *task, task_fn *then) {
     struct group_survey *survey = task->work;
     Redoubt__Groups *groups = NULL;
-    const enum errc code = group_read_all(task, &groups);
+    const enum errc code = read_list_of(task, survey->name, &groups);
 
+    if (strcmp(survey->name, IDENTITY_GROUP) == 0 && !survey->allows_identities) {
+        return err_set(
+            task->err, ERR_INVALID_PARAMETER,
+            "The built-in group " IDENTITY_GROUP
+            " can only be shown and updated. To move it: redoubt region move-home REGION");
+    }
     survey->then = then;
     return code == OK ? ask_members(task, groups_find_name(groups, survey->name)) : code;
 }

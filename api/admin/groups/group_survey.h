@@ -35,8 +35,9 @@ struct group_survey {
     /* The caller sets these members. All except `name` and `timeout_ms` may be NULL. */
     const char *name;
     unsigned timeout_ms;
-    const char *awaited; /* this region gets GROUP_PATIENT_MS to answer */
-    const char *skipped; /* these regions, separated by commas, are not asked */
+    const char *awaited;    /* this region gets GROUP_PATIENT_MS to answer */
+    const char *skipped;    /* these regions, separated by commas, are not asked */
+    bool allows_identities; /* `name` may be IDENTITY_GROUP */
 
     struct member_state states[LIMIT_PEERS + 1];
     size_t n;

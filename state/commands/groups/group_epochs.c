@@ -1,6 +1,8 @@
 #include "state/commands/groups/group_epochs.h"
 
 #include "state/commands/groups/group_takeovers.h"
+#include "state/commands/identities/identity_group.h"
+#include "state/commands/identities/identity_transfer.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_quorum.h"
 
@@ -20,6 +22,7 @@ static void reset_cursors(struct group_work *work) {
         group_is_sought_by(work->group, work->context->region) ? group_whole(log) : log->complete;
 
     text_set(&work->log->heir, NULL);
+    identities_drop_transfer(work);
     for (size_t i = 0; i < log->n_peers; i++) {
         FIELD_SET(log->peers[i], received, start);
         FIELD_SET(log->peers[i], is_pulled, false);
@@ -368,13 +371,15 @@ static void begin_term(struct group_work *work, uint64_t term, enum term_origin 
         change_leader(work);
     } else {
         group_restart(work, origin == TERM_AFTER_RESTORE);
+        identities_sync(work);
     }
     group_work_save(work);
 }
 
 void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, enum term_origin origin) {
-    AUTO(groups_release) Redoubt__Groups *groups = state_groups(txn);
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
 
+    CHECK(view_all_groups(txn_view(txn), &groups) == OK);
     if (groups == NULL) {
         return;
     }
@@ -416,7 +421,11 @@ void group_take_over(struct group_work *work) {
     FIELD_SET(group, is_confirmed, true);
     log->is_recovering = false;
     note_missed(work);
-    text_set(&log->claim_after, "");
+    if (work_is_of_identities(work)) {
+        FIELD_SET(log->history[log->n_history - 1], may_lose, !group_needs_quorum(group, log));
+    } else {
+        text_set(&log->claim_after, "");
+    }
     /* The first page goes out before a member has reported its cursor in the new epoch. If this
      * guess is too high, the member ignores the page and reports the true cursor. */
     for (size_t i = 0; i < log->n_peers; i++) {
@@ -432,6 +441,14 @@ void group_leave(struct group_work *work) {
     FIELD_SET(work->log, waiting_ms, work->context->now_ms);
     drop_handover(work->group);
     group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_RELEASE);
+}
+
+void group_delete(struct group_work *work) {
+    Redoubt__GroupConfig *config = work->group->config;
+
+    FIELD_SET(config, is_deleted, true);
+    FIELD_SET(config, version, config->version + 1);
+    group_leave(work);
 }
 
 /* Returns true if this region and `votes` others are a majority of the members that have joined. */

@@ -44,6 +44,8 @@ void group_take_over(struct group_work *work);
 void group_end_handover(struct group_work *work, const char *reason);
 /* Begins to turn the group's secrets into ordinary ones. */
 void group_leave(struct group_work *work);
+/* Marks the group as deleted, so that every member leaves it. */
+void group_delete(struct group_work *work);
 
 /* The remaining functions only read, and any thread may call them. */
 /* Returns true if a takeover by this region must keep every acknowledged write. */

@@ -8,6 +8,7 @@
 #include "state/commands/groups/group_report.h"
 #include "state/commands/groups/group_step.h"
 #include "state/commands/groups/group_valid.h"
+#include "state/commands/identities/identity_group.h"
 #include "state/commands/refuse.h"
 #include "state/commands/seq.h"
 #include "state/commands/state.h"
@@ -32,8 +33,13 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
     if (config != NULL && group_is_older(group, report->self->epoch, report->self->version) &&
         strcmp(config->account, group->config->account) == 0 &&
         strcmp(config->prefix, group->config->prefix) == 0) {
+        const bool has_new_history = group_epoch_compare(report->self->epoch, group->epoch) > 0;
+
+        if (has_new_history) {
+            identities_weigh_history(work, report);
+        }
         group_config_set(work, config);
-        if (group_epoch_compare(report->self->epoch, group->epoch) > 0) {
+        if (has_new_history) {
             group_adopt_history(work, report->history, report->n_history);
         }
     }
@@ -153,8 +159,10 @@ static bool stays_out(const Redoubt__Group *left, const char *region,
 /* Joins the sender's group, or puts the response of a non-member into `result`. */
 static void group_join(struct group_work *work, const Redoubt__GroupReport *report,
                        Redoubt__Result *result) {
-    const char *refusal = join_refusal(work, report);
     AUTO(group_release) Redoubt__Group *left = NULL;
+
+    group_work_expect(work, report->config);
+    const char *refusal = join_refusal(work, report);
 
     CHECK(view_left_group(txn_view(work->txn), report->id, &left) == OK);
     if (left != NULL && stays_out(left, work->context->region, report)) {
@@ -250,7 +258,7 @@ static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
         (!is_from_primary && !group_is_sought_by(group, work->context->region))) {
         return false;
     }
-    if (!group_apply_items(work, receive->items, receive->n_items, is_from_primary)) {
+    if (!group_apply_items(work, receive->items, receive->n_items, peer)) {
         if (log->failed > 0) {
             group_yield(work, peer);
         }
@@ -350,6 +358,7 @@ void group_receive_apply(struct txn *txn, const struct apply_context *context,
     if (group_may_take_over(work.group, work.log, context->region, context->now_ms)) {
         group_advance(&work);
     }
+    identities_sync(&work);
     group_report_init(&answer, work.group, work.log, context->region,
                       state_group_head(txn, report->id), command->from_region, report->self);
     if (context->level >= LEVEL_OF_TRUSTED_RESTARTS) {

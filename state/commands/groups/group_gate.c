@@ -2,6 +2,7 @@
 
 #include "state/commands/groups/group_adoption.h"
 #include "state/commands/groups/group_majority.h"
+#include "state/commands/identities/identity_group.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
@@ -100,6 +101,11 @@ static void apply_in_group(struct txn *txn, struct apply_context *context,
     }
 }
 
+static bool changes_directory(uint16_t type) {
+    return type == COMMAND_DIRECTORY_CHANGE || type == COMMAND_DIRECTORY_DEACTIVATE ||
+           type == COMMAND_DIRECTORY_MERGE;
+}
+
 void group_gate_apply(struct txn *txn, struct apply_context *context,
                       const struct command_kind *kind, const ProtobufCMessage *command,
                       Redoubt__Result *result) {
@@ -111,6 +117,8 @@ void group_gate_apply(struct txn *txn, struct apply_context *context,
 
     if (group != NULL) {
         apply_in_group(txn, context, kind, command, group, result);
+    } else if (context->level >= LEVEL_OF_IDENTITY_GROUP && changes_directory(kind->type)) {
+        identities_gate_apply(txn, context, kind, command, result);
     } else {
         kind->apply(txn, context, command, result);
     }

@@ -5,6 +5,7 @@
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_replicas.h"
 #include "state/commands/groups/group_valid.h"
+#include "state/commands/identities/identity_transfer.h"
 #include "state/commands/lives.h"
 #include "state/commands/overwritten.h"
 #include "state/commands/secret_ops.h"
@@ -25,7 +26,8 @@ struct arrival {
     Redoubt__Secret *local;         /* owned; may be NULL */
     Redoubt__GroupPending *pending; /* owned; may be NULL */
     size_t *kept_bytes;             /* the size of this page's conflicts so far */
-    bool is_from_primary;           /* otherwise this region is a candidate */
+    const Redoubt__GroupPeer *sender;
+    bool is_from_primary; /* otherwise this region is a candidate */
 };
 
 static void arrival_fini(struct arrival *arrival) {
@@ -304,6 +306,15 @@ static Redoubt__Verdict group_remove(const struct arrival *arrival) {
     return REDOUBT__VERDICT__VERDICT_APPLIED;
 }
 
+/* A transfer that is not finished leaves the name pending, so the sender goes on. */
+static Redoubt__Verdict take_identities(const struct arrival *arrival) {
+    if (!identities_receive(arrival->work, arrival->sender, arrival->item)) {
+        return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
+    }
+    log_item(arrival, true);
+    return REDOUBT__VERDICT__VERDICT_APPLIED;
+}
+
 /* Returns true if a pulled state has a higher ballot than the candidate's own state, whose row has
  * the stamp `own`. */
 static bool outranks_local(const struct arrival *arrival, uint64_t own) {
@@ -339,6 +350,7 @@ static bool group_apply_item(const struct arrival *arrival) {
     }
     if (own == 0 || stamp > own || needs_ballots) {
         verdict = item->has_verdict                                   ? item->verdict
+                  : work_is_of_identities(work)                       ? take_identities(arrival)
                   : item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT ? group_upsert(arrival)
                                                                       : group_remove(arrival);
     }
@@ -367,14 +379,16 @@ static bool item_fits(const struct group_work *work, const Redoubt__InboundItem 
 }
 
 /* A failed item may be the only surviving copy of an acknowledged write. A primary that goes on
- * without it after a restart would also take the healthy members back to an older state. */
+ * without it after a restart would also take the healthy members back to an older state. The
+ * identities fail only while their transfer is not finished. */
 static bool needs_every_item(const struct group_work *work) {
-    return group_needs_quorum(work->group, work->log) ||
+    return group_needs_quorum(work->group, work->log) || work_is_of_identities(work) ||
            (work->log->needs_majority && work->context->level >= LEVEL_OF_TRUSTED_RESTARTS);
 }
 
 bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
-                       bool is_from_primary) {
+                       const Redoubt__GroupPeer *sender) {
+    const bool is_from_primary = group_is_led_by(work->group, sender->region);
     const char *account = work->group->config->account;
     size_t kept_bytes = 0;
     bool are_all_applied = true;
@@ -396,6 +410,7 @@ bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *ite
                                   .local = state_secret(work->txn, account, name),
                                   .pending = group_pending_get(work, name),
                                   .kept_bytes = &kept_bytes,
+                                  .sender = sender,
                                   .is_from_primary = is_from_primary};
         are_all_applied = group_apply_item(&arrival) && are_all_applied;
     }

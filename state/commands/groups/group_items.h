@@ -12,6 +12,6 @@
  * if a candidate has applied only some of the items, and needs the page again. A candidate that
  * needs a majority, or has restarted, also needs the page again if an item has failed. */
 MUSTCHECK bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items,
-                                 size_t n, bool is_from_primary);
+                                 size_t n, const Redoubt__GroupPeer *sender);
 
 #endif

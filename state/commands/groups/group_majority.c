@@ -263,10 +263,12 @@ static bool barrier_is_valid(const Redoubt__GroupBarrier *command) {
 
 void group_barrier_apply(struct txn *txn, const struct apply_context *context,
                          const Redoubt__GroupBarrier *command, Redoubt__Result *result) {
-    AUTO(groups_release) Redoubt__Groups *groups = state_groups(txn);
-    const Redoubt__Group *group = groups_find_id(groups, command->id);
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
     const char *names[LIMIT_GROUP_BARRIER_NAMES];
     size_t n = 0;
+
+    CHECK(view_all_groups(txn_view(txn), &groups) == OK);
+    const Redoubt__Group *group = groups_find_id(groups, command->id);
 
     if (!barrier_is_valid(command)) {
         refuse_malformed(result);

@@ -1,6 +1,7 @@
 /* GROUP_ORDER: an administrator's decision about a failover group. The command records the
  * decision, and the members then carry it out. See replication/GROUPS.md. */
 #include "state/commands/apply.h"
+#include "state/commands/directory_inner.h"
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_majority.h"
 #include "state/commands/groups/group_step.h"
@@ -31,12 +32,31 @@ static bool refuses_options(const Redoubt__GroupConfig *config, Redoubt__Result 
     return result->code != OK;
 }
 
+/* Only the home may create the group of the identities. The time of `epoch` becomes the directory's
+ * epoch, so it is raised above the present one. */
+static bool may_group_identities(const struct group_work *work, Redoubt__GroupEpoch *epoch) {
+    AUTO(directory_release)
+    Redoubt__Directory *directory = state_directory(work->txn, work->context);
+
+    if ((uint64_t)epoch->began_ms <= directory->epoch) {
+        epoch->began_ms = (int64_t)directory->epoch + 1;
+    }
+    return strcmp(directory->home, work->context->region) == 0 && !directory_is_moving(directory) &&
+           time_is_valid(true, epoch->began_ms);
+}
+
 static void group_create(struct group_work *work, const Redoubt__GroupOrder *order,
                          Redoubt__Result *result) {
     const char *region = work->context->region;
-    const Redoubt__Group *other = groups_find_overlap(work->groups, order->config);
     Redoubt__GroupEpoch epoch = group_next_epoch(work, region);
 
+    group_work_expect(work, order->config);
+    const Redoubt__Group *other = groups_find_overlap(work->groups, order->config);
+
+    if (config_is_of_identities(order->config) && !may_group_identities(work, &epoch)) {
+        refuse_default(result, ERR_OUTDATED);
+        return;
+    }
     if (refuses_options(order->config, result)) {
         return;
     }
@@ -148,14 +168,6 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
             group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT);
         }
     }
-}
-
-static void group_delete(struct group_work *work) {
-    Redoubt__GroupConfig *config = work->group->config;
-
-    FIELD_SET(config, is_deleted, true);
-    FIELD_SET(config, version, config->version + 1);
-    group_leave(work);
 }
 
 static void refuse_joining(const Redoubt__Group *group, const char *region,

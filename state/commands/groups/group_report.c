@@ -32,8 +32,21 @@ static void add_others(struct group_report *report, const Redoubt__Group *group,
             Redoubt__GroupPeer *other = &report->others[message->n_others];
             *other = *peer;
             other->n_names = 0;
+            other->staged = NULL;
             report->other_ptrs[message->n_others++] = other;
         }
+    }
+}
+
+static void describe_identities(Redoubt__GroupPeer *self, const Redoubt__IdentityLog *log,
+                                const Redoubt__GroupPeer *to) {
+    const Redoubt__IdentityMark *mark = identity_mark_at(log, UINT64_MAX);
+    const Redoubt__IdentityTransfer *transfer = log->transfer;
+
+    FIELD_SET(self, marked, mark != NULL ? mark->stamp : 0);
+    if (transfer != NULL && to != NULL && strcmp(transfer->sender, to->region) == 0 &&
+        transfer->life == to->life) {
+        self->staged = transfer->place;
     }
 }
 
@@ -64,6 +77,9 @@ void group_report_init(struct group_report *report, const Redoubt__Group *group,
         FIELD_SET(self, knows_promises, group_knows_promises(group, log));
         FIELD_SET(self, doubted, log->pending > 0 ? log->doubted : 0);
         self->suspects_cursor = peer != NULL ? peer->suspects_received : NULL;
+    }
+    if (log->identities != NULL) {
+        describe_identities(self, log->identities, peer);
     }
     self->heir = log->heir;
     self->has_is_returning = self->is_returning = group->is_returning;

@@ -8,6 +8,7 @@
 #include "state/commands/groups/group_recovery.h"
 #include "state/commands/groups/group_takeovers.h"
 #include "state/commands/groups/group_valid.h"
+#include "state/commands/identities/identity_group.h"
 #include "state/commands/overwritten.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
@@ -91,6 +92,9 @@ static void group_rewind(struct group_work *work) {
         FIELD_SET(&ballot, stamp, chunk.rows[i].stamp);
         ballot.epoch = epoch_of_stamp(work->log->abandoned, work->log->n_abandoned, ballot.stamp);
         group_pending_suspect(work, chunk.rows[i].name, ballot.epoch != NULL ? &ballot : NULL);
+    }
+    if (chunk.n > 0 && work_is_of_identities(work)) {
+        identities_rewind(work);
     }
     if (chunk.n < LIMIT_GROUP_STEP) {
         group_end_rewind(work);
@@ -313,6 +317,7 @@ void group_advance(struct group_work *work) {
     if (!work->group->has_rewind_to && may_scan(work->group, work->log, region)) {
         group_scan(work);
     }
+    identities_sync(work);
     group_receipts_sync(work);
 }
 

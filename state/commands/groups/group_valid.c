@@ -1,10 +1,12 @@
 #include "state/commands/groups/group_valid.h"
 
 #include "base/limits.h"
+#include "base/text.h"
 #include "state/commands/groups/group_copies.h"
 #include "state/commands/shipped_values.h"
 #include "state/commands/valid.h"
 #include "storage/groups/group_role.h"
+#include "storage/groups/groups.h"
 
 #include <string.h>
 
@@ -40,9 +42,15 @@ static bool mappings_are_valid(Redoubt__GroupMapping *const *mappings, size_t n)
     return is_valid;
 }
 
+static bool scope_is_valid(const Redoubt__GroupConfig *config) {
+    return config_is_of_identities(config)
+               ? texts_are_equal(config->name, IDENTITY_GROUP) &&
+                     texts_are_equal(config->account, "") && texts_are_equal(config->prefix, "")
+               : group_name_is_valid(config->name) && account_is_valid(config->account);
+}
+
 bool group_config_is_valid(const Redoubt__GroupConfig *config) {
-    bool is_valid = config != NULL && group_name_is_valid(config->name) &&
-                    account_is_valid(config->account) &&
+    bool is_valid = config != NULL && scope_is_valid(config) &&
                     text_is_within(config->prefix, 0, LIMIT_NAME) && config->n_members > 0 &&
                     config->n_members <= LIMIT_GROUP_MEMBERS &&
                     config->n_former_members <= LIMIT_GROUP_MEMBERS &&
@@ -67,7 +75,9 @@ static bool peer_is_valid(const Redoubt__GroupPeer *peer) {
         epoch_is_absent_or_valid(peer->epoch) && epoch_is_absent_or_valid(peer->promised) &&
         text_is_at_most(peer->refusal, GROUP_REFUSAL_MAX) &&
         text_is_at_most(peer->suspects_cursor, LIMIT_NAME) &&
-        text_is_at_most(peer->heir, LIMIT_REGION_NAME) && peer->n_names <= LIMIT_GROUP_PAGE_PENDING;
+        text_is_at_most(peer->heir, LIMIT_REGION_NAME) &&
+        (peer->staged == NULL || text_is_at_most(peer->staged->after, LIMIT_DIRECTORY_NAME)) &&
+        peer->n_names <= LIMIT_GROUP_PAGE_PENDING;
 
     for (size_t i = 0; is_valid && i < peer->n_names; i++) {
         is_valid = text_is_within(peer->names[i]->name, 1, LIMIT_NAME);
@@ -115,6 +125,9 @@ uint16_t group_order_level(const Redoubt__GroupOrder *order) {
         config != NULL && (config->acks_majority || config->is_automatic ||
                            config->reads_linearizable || config->n_preferred > 0);
 
+    if (config != NULL && config_is_of_identities(config)) {
+        return LEVEL_OF_IDENTITY_GROUP;
+    }
     return has_options || order->is_forced || order->is_automatic ? LEVEL_OF_MAJORITIES
                                                                   : LEVEL_OF_GROUPS;
 }

@@ -11,6 +11,13 @@ Redoubt__Groups *state_groups(struct txn *txn) {
     return groups;
 }
 
+Redoubt__Groups *state_identity_group(struct txn *txn) {
+    Redoubt__Groups *groups = NULL;
+
+    CHECK(view_identity_group(txn_view(txn), &groups) == OK);
+    return groups;
+}
+
 uint64_t state_group_head(struct txn *txn, uint64_t id) {
     uint64_t head = 0;
 
@@ -23,10 +30,38 @@ struct group_work group_work_open(struct txn *txn, const struct apply_context *c
     struct group_work work = {.txn = txn, .context = context, .groups = state_groups(txn)};
 
     work.group = groups_find_id(work.groups, id);
+    if (work.group == NULL) {
+        AUTO(groups_release) Redoubt__Groups *other = state_identity_group(txn);
+
+        work.group = groups_find_id(other, id);
+        if (work.group != NULL) {
+            Redoubt__Groups *ordinary = work.groups;
+
+            work.groups = other;
+            other = ordinary;
+        }
+    }
     if (work.group != NULL) {
         CHECK(view_group_log(txn_view(txn), id, &work.log) == OK && work.log != NULL);
     }
     return work;
+}
+
+struct group_work group_work_open_identities(struct txn *txn, const struct apply_context *context) {
+    struct group_work work = {.txn = txn, .context = context, .groups = state_identity_group(txn)};
+
+    if (work.groups != NULL) {
+        work.group = work.groups->items[0];
+        CHECK(view_group_log(txn_view(txn), work.group->id, &work.log) == OK && work.log != NULL);
+    }
+    return work;
+}
+
+void group_work_expect(struct group_work *work, const Redoubt__GroupConfig *config) {
+    if (config != NULL && config_is_of_identities(config)) {
+        groups_release(&work->groups);
+        work->groups = state_identity_group(work->txn);
+    }
 }
 
 void group_work_add(struct group_work *work, uint64_t id, const Redoubt__GroupConfig *config,
@@ -36,6 +71,7 @@ void group_work_add(struct group_work *work, uint64_t id, const Redoubt__GroupCo
     if (groups == NULL) {
         groups = work->groups = message_new(&redoubt__groups__descriptor);
         text_set(&groups->region, work->context->region);
+        groups->has_is_built_in = groups->is_built_in = config_is_of_identities(config);
     }
     work->group = message_new(&redoubt__group__descriptor);
     work->log = message_new(&redoubt__group_log__descriptor);
@@ -45,6 +81,9 @@ void group_work_add(struct group_work *work, uint64_t id, const Redoubt__GroupCo
     group_epoch_set(&work->group->epoch, epoch);
     group_epoch_set(&work->group->promised, epoch);
     group_config_set(work, config);
+    if (config_is_of_identities(config)) {
+        work->log->identities = message_new(&redoubt__identity_log__descriptor);
+    }
     txn_put_group_head(work->txn, id, 0);
 }
 
@@ -108,6 +147,9 @@ void group_config_set(struct group_work *work, const Redoubt__GroupConfig *confi
 }
 
 void group_scan_begin(struct group_work *work, Redoubt__GroupScan scan) {
+    if (work_is_of_identities(work)) {
+        return;
+    }
     FIELD_SET(work->log, scan, scan);
     text_set(&work->log->scan_after, "");
 }

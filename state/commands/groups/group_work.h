@@ -19,10 +19,15 @@ struct group_work {
 
 /* The caller owns the result, which is NULL if this region has no groups. */
 Redoubt__Groups *state_groups(struct txn *txn);
+Redoubt__Groups *state_identity_group(struct txn *txn);
 uint64_t state_group_head(struct txn *txn, uint64_t id);
 
 struct group_work group_work_open(struct txn *txn, const struct apply_context *context,
                                   uint64_t id);
+/* Opens the group of the identities, if this region is a member. */
+struct group_work group_work_open_identities(struct txn *txn, const struct apply_context *context);
+/* Gives a work without a group the list to which a group with `config` would belong. */
+void group_work_expect(struct group_work *work, const Redoubt__GroupConfig *config);
 /* Adds a group with an empty log to a work that has none. Copies `config` and `epoch`. */
 void group_work_add(struct group_work *work, uint64_t id, const Redoubt__GroupConfig *config,
                     const Redoubt__GroupEpoch *epoch);
@@ -36,11 +41,16 @@ void group_work_fini(struct group_work *work);
 void group_epoch_set(Redoubt__GroupEpoch **field, const Redoubt__GroupEpoch *epoch);
 /* Replaces the configuration by a copy, and adds a peer for each new member. */
 void group_config_set(struct group_work *work, const Redoubt__GroupConfig *config);
+/* The group of the identities has no secrets, and is never scanned. */
 void group_scan_begin(struct group_work *work, Redoubt__GroupScan scan);
 
 /* Returns true if the log has the fields of LEVEL_OF_MAJORITIES, and they may be written. */
 static inline bool group_log_has_majorities(const Redoubt__GroupLog *log) {
     return log->has_is_recovering;
+}
+
+static inline bool work_is_of_identities(const struct group_work *work) {
+    return work->log->identities != NULL;
 }
 
 static inline bool group_trusts_restarts(const struct group_work *work) {
