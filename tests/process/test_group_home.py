@@ -22,18 +22,26 @@ pytestmark = pytest.mark.simulated
 
 
 @contextlib.contextmanager
-def deployment(options=AUTOMATIC, regions=REGIONS, members=REGIONS):
+def deployment(options=AUTOMATIC, regions=REGIONS, has_faults=True):
+    """A node that allows faults starts with all its links cut, so its first contact with the peers is not the usual one."""
     with Cluster(regions) as cluster:
-        for config in map(cluster.config, cluster.nodes_of()):
+        for config in map(cluster.config, cluster.nodes_of() if has_faults else ()):
             config.write_text(config.read_text().replace("[node]", "[node]\nfaults = true"))
         cluster.start()
+        if has_faults:
+            cluster.spoil({})
         if options is not None:
-            create_group(cluster, options, members)
+            create_group(cluster, options)
         yield cluster
 
 
-def create_group(cluster, options=AUTOMATIC, members=REGIONS):
-    groups.create(cluster, regions=members, options=options)
+def start(cluster, region):
+    cluster.start(region)
+    cluster.spoil({})
+
+
+def create_group(cluster, options=AUTOMATIC):
+    groups.create(cluster, regions=REGIONS, options=options)
     cluster.client(EAST, retries=3).create_secret(Name=NAME, SecretString="first")
     settle(cluster, EAST)
 
@@ -111,8 +119,7 @@ def test_the_home_moves_with_the_primary_and_keeps_every_acknowledged_change():
         with within(6, "the first change of identities after the home's end"):
             create_user(cluster, EUROPE, "after")
         assert groups.show(cluster, WEST, IDENTITIES)["primary"] == WEST
-        cluster.spoil({})
-        cluster.start(EAST)
+        start(cluster, EAST)
         expect_users(cluster, {"kept", "after"})
         eventually(lambda: is_home(cluster, WEST) and not is_home(cluster, EAST), what="the metric of the home")
 
@@ -143,7 +150,7 @@ def test_a_home_that_is_cut_off_acknowledges_only_deactivations():
 @pytest.mark.parametrize("options", [AUTOMATIC, ()], ids=["automatic", "acks_1"])
 @pytest.mark.parametrize("damage", ["snapshot", "rebuild", "before_the_group"])
 def test_a_home_that_has_lost_data_gets_it_back(damage, options):
-    with deployment(None) as cluster:
+    with deployment(None, has_faults=False) as cluster:
         iam(cluster, EAST).create_user(UserName="deleted")
         put_back = take_snapshot(cluster, EAST) if damage == "before_the_group" else None
         create_group(cluster, options)
@@ -170,7 +177,7 @@ def test_a_long_transfer_becomes_visible_at_once():
     names = {f"user-{number}" for number in range(1500)}
     with deployment((*AUTOMATIC, "--prefer", WEST)) as cluster:
         def count(region):
-            return len(groups.command(cluster, region, "user", "list")["Users"])
+            return len(groups.command(cluster, region, "export")["accounts"].get(ACCOUNT, {}).get("users", ()))
         cluster.spoil(links(*both_ways((EAST, WEST)), cut=True))
         document = cluster.folder / "people.json"
         document.write_text(json.dumps({"accounts": {ACCOUNT: {"users": {name: {} for name in names}}}}))
@@ -182,7 +189,7 @@ def test_a_long_transfer_becomes_visible_at_once():
             eventually(lambda: counts.add(count(region)) or len(names) in counts, seconds=60, every=0.02, what=f"the users in {region}")
             assert counts <= {0, len(names)}
             if region == WEST:
-                cluster.start(EAST)
+                start(cluster, EAST)
 
 
 def test_a_forced_move_reports_its_losses_until_somebody_has_seen_them():
@@ -243,7 +250,7 @@ def test_a_region_outside_the_group_follows_a_failover_and_can_become_the_home()
     with deployment(regions=(*REGIONS, OUTSIDE)) as cluster:
         cluster.kill(EAST)
         create_user(cluster, OUTSIDE, "first")
-        cluster.start(EAST)
+        start(cluster, EAST)
         settle(cluster, EAST)
         assert groups.command(cluster, EAST, "region", "move-home", OUTSIDE)["home"] == OUTSIDE
         create_user(cluster, EAST, "second")
@@ -256,7 +263,7 @@ def test_a_region_outside_the_group_follows_a_failover_and_can_become_the_home()
 
 
 def test_a_changed_setting_still_moves_the_home():
-    with deployment(()) as cluster:
+    with deployment((), has_faults=False) as cluster:
         iam(cluster, EAST).create_user(UserName="before")
         for region in (EUROPE, EAST, WEST):
             set_home(cluster, region, EUROPE)
@@ -269,12 +276,11 @@ def test_a_changed_setting_still_moves_the_home():
 
 @pytest.mark.parametrize("returning", [(EAST, WEST), (WEST, EUROPE)], ids=["with_the_primary", "without_it"])
 def test_two_of_three_regions_return_from_a_power_cut(returning):
-    with deployment() as cluster:
+    with deployment(has_faults=False) as cluster:
         for region in REGIONS:
             cluster.kill(region)
         with within(5, "the first writes after the start"):
-            cluster.start(*returning, wait=False)
-            eventually(lambda: all(map(cluster.has_started, cluster.nodes_of(*returning))), every=0.02)
+            cluster.start(*returning)
             write(cluster, WEST)
             create_user(cluster, WEST, "after")
 
@@ -295,12 +301,11 @@ def test_a_member_that_may_have_lost_a_write_is_no_majority(damage):
         if damage == "snapshot":
             put_back()
         elif damage == "recover":
-            cluster.node_command(WEST, "recover", "--yes")
-        cluster.start(WEST)
+            cluster.node_command(WEST, "recover", "--force-single", "yes-i-lose-what-others-have")
+        start(cluster, WEST)
         time.sleep(12)
         assert groups.show(cluster, EUROPE)["primary"] == EAST and groups.states(cluster, EUROPE)[WEST] == "recovering"
-        cluster.spoil({})
-        cluster.start(EAST)
+        start(cluster, EAST)
         settle(cluster, EAST)
         assert cluster.client(WEST).get_secret_value(SecretId=NAME)["SecretString"] == value
 
@@ -316,7 +321,7 @@ def test_a_primary_that_cannot_store_what_the_others_have_yields(options):
         settle(cluster, EAST)
         cluster.kill(EAST)
         put_back()
-        cluster.start(EAST)
+        start(cluster, EAST)
         assert eventually(lambda: groups.show(cluster, WEST)["primary"] != EAST, what="another primary")
         groups.wait_settled(cluster, WEST, without=[EAST])
         assert [cluster.client(region).get_secret_value(SecretId=NAME)["SecretString"] for region in (WEST, EUROPE)] == ["new", "new"]

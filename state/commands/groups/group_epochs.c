@@ -15,7 +15,7 @@ enum { PULL_SILENCE_MS = 20 * 1000 };
 
 /* A cursor is valid only in the log of one sender and one epoch, because each sender has replaced
  * different rows by later ones. */
-static void reset_cursors(struct group_work *work) {
+void group_reset_cursors(struct group_work *work) {
     const Redoubt__GroupLog *log = work->log;
     /* A candidate asks for the rows of its pending names too. A primary sends them on request. */
     const uint64_t start =
@@ -100,7 +100,7 @@ void group_restart(struct group_work *work, bool is_restored) {
     if (!work->group->is_leaving &&
         strcmp(work->group->promised->region, work->context->region) == 0) {
         seek_next_round(work);
-        reset_cursors(work);
+        group_reset_cursors(work);
     }
 }
 
@@ -109,6 +109,9 @@ void group_restart(struct group_work *work, bool is_restored) {
 void group_raise_log(struct group_work *work) {
     Redoubt__GroupLog *log = work->log;
 
+    if (work->context->level >= LEVEL_OF_TRUSTED_RESTARTS && !group_log_has_level_12(log)) {
+        FIELD_SET(log, is_unchecked, true);
+    }
     if (work->context->level < LEVEL_OF_MAJORITIES || group_log_has_majorities(log)) {
         return;
     }
@@ -130,7 +133,7 @@ void group_end_recovery(struct group_work *work, const Redoubt__GroupPage *page)
 
     if (page->has_life && page->life == log->life && log->pending == 0 &&
         (group_is_answered_by_all(log) || (self != NULL && self->is_joining))) {
-        if (log->is_recovering && work->context->level >= LEVEL_OF_TRUSTED_RESTARTS) {
+        if (log->is_recovering && group_log_has_level_12(log)) {
             FIELD_SET(log, is_unchecked, !group_is_answered_by_all(log));
         }
         log->is_recovering = false;
@@ -146,24 +149,6 @@ void group_epoch_rise_above(Redoubt__GroupEpoch *epoch, const Redoubt__GroupEpoc
     }
 }
 
-Redoubt__GroupEpoch group_next_epoch(const struct group_work *work, const char *region) {
-    Redoubt__GroupEpoch epoch = REDOUBT__GROUP_EPOCH__INIT;
-    const Redoubt__GroupLog *log = work->log;
-    int64_t latest_ms = 0;
-
-    epoch.region = (char *)(uintptr_t)region;
-    if (work->group != NULL) {
-        latest_ms = log->declined != NULL && log->declined->began_ms > log->offered_ms
-                        ? log->declined->began_ms
-                        : log->offered_ms;
-    }
-    FIELD_SET(&epoch, number, 1);
-    FIELD_SET(&epoch, began_ms,
-              work->context->now_ms > latest_ms ? work->context->now_ms : latest_ms + 1);
-    group_epoch_rise_above(&epoch, work->group != NULL ? work->group->promised : NULL);
-    return epoch;
-}
-
 void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
     if (group_epoch_compare(epoch, work->group->promised) <= 0) {
         return;
@@ -175,7 +160,7 @@ void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
         work->log->is_recovering |= group_trusts_restarts(work); /* it has forgotten a candidacy */
         seek_next_round(work);
     }
-    reset_cursors(work);
+    group_reset_cursors(work);
 }
 
 void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch, Redoubt__GroupCause cause) {
@@ -330,7 +315,7 @@ void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *h
         strcmp(group->epoch->region, work->context->region) != 0) {
         log->has_scan = false;
     }
-    reset_cursors(work);
+    group_reset_cursors(work);
     if (keeps_cursor) {
         FIELD_SET(primary, received, cursor);
     }
@@ -358,7 +343,7 @@ static void change_leader(struct group_work *work) {
     } else if (group_is_sought_by(group, work->context->region)) {
         FIELD_SET(group->promised, term, work->log->term);
         FIELD_SET(work->log, waiting_ms, 0);
-        reset_cursors(work);
+        group_reset_cursors(work);
     }
 }
 
@@ -491,13 +476,16 @@ static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupL
                               const char *region) {
     size_t pulled = group_has_voter(group->config, region) ? 1 : 0;
     size_t votes = pulled;
+    bool lacks_joining = false; /* a restored primary may have made such a member a voter */
 
     for (size_t i = 0; i < log->n_peers; i++) {
         const Redoubt__GroupPeer *peer = log->peers[i];
         pulled += peer->is_pulled && group_has_voter(group->config, peer->region) ? 1 : 0;
+        lacks_joining |= !peer->is_pulled && group_find_member(group->config, peer->region) != NULL;
         votes += peer->is_pulled && group_peer_counts(group, peer) ? 1 : 0;
     }
-    const bool has_all = pulled == group_count_voters(group->config);
+    const bool has_all = pulled == group_count_voters(group->config) &&
+                         !(lacks_joining && group_log_has_level_12(log));
 
     return group_is_recovering(group, log) ? has_all && group_is_answered_by_all(log)
                                            : has_all || votes >= group_majority(group->config);
@@ -506,7 +494,8 @@ static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupL
 /* With --acks 1, a primary goes on after a restart when it has the last pages of a majority. If it
  * and all these members were restored, any other voter may have a later backup. */
 static bool may_resume(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
-    bool needs_all = group->config->trusts_restarts && log->is_recovering;
+    bool needs_all =
+        group_log_has_level_12(log) && group->config->trusts_restarts && log->is_recovering;
     size_t votes = 0;
 
     for (size_t i = 0; i < log->n_peers; i++) {

@@ -17,10 +17,11 @@ void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, enum term_
 /* Makes this region unconfirmed, and perhaps recovering. A primary becomes a candidate. */
 void group_restart(struct group_work *work, bool is_restored);
 
-/* Returns an epoch of `region` above all that this region knows. The epoch borrows `region`. */
-Redoubt__GroupEpoch group_next_epoch(const struct group_work *work, const char *region);
 /* Raises the number and the time of `epoch` above those of `other`, which may be NULL. */
 void group_epoch_rise_above(Redoubt__GroupEpoch *epoch, const Redoubt__GroupEpoch *other);
+
+/* Makes this region read the logs of the other members again. */
+void group_reset_cursors(struct group_work *work);
 
 /* Raises the promise to `epoch`, if that is higher. */
 void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch);

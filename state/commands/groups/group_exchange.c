@@ -41,6 +41,11 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
         group_config_set(work, config);
         if (has_new_history) {
             group_adopt_history(work, report->history, report->n_history);
+        } else if (group_log_has_level_12(work->log) &&
+                   group_is_sought_by(group, work->context->region)) {
+            /* A member may have become a voter since it sent its pages, and confirmed more writes.
+             */
+            group_reset_cursors(work);
         }
     }
     group_promise(work, report->self->promised);
@@ -119,9 +124,11 @@ static bool is_return(const struct group_work *work, const Redoubt__GroupConfig 
            group_has_voter(config, work->context->region);
 }
 
-static bool is_primary(const Redoubt__GroupPeer *peer) {
-    return strcmp(peer->epoch->region, peer->region) == 0 &&
-           group_epoch_compare(peer->epoch, peer->promised) == 0;
+/* A candidate needs the pages of joining members too, so it may invite them. */
+static bool may_invite(const struct group_work *work, const Redoubt__GroupPeer *peer) {
+    return strcmp(peer->promised->region, peer->region) == 0 &&
+           (work->context->level >= LEVEL_OF_TRUSTED_RESTARTS ||
+            group_epoch_compare(peer->epoch, peer->promised) == 0);
 }
 
 /* Returns why this region does not join the group of an unknown id, or NULL if it does. */
@@ -131,7 +138,7 @@ static const char *join_refusal(const struct group_work *work, const Redoubt__Gr
 
     if (config == NULL || config->is_deleted || sender->refusal != NULL || sender->has_left ||
         group_find_member(config, work->context->region) == NULL ||
-        !(is_primary(sender) || is_return(work, config))) {
+        !(may_invite(work, sender) || is_return(work, config))) {
         return "The region does not know the group.";
     }
     if (groups_find_overlap(work->groups, config) != NULL) {
@@ -409,8 +416,7 @@ static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
     const Redoubt__GroupConfig *config = work->group->config;
     Redoubt__GroupMember *member = group_find_member(config, peer->region);
 
-    if (!peer->has_answered && answered->report->self->refusal == NULL &&
-        !answered->report->self->has_left) {
+    if (answered->report->self->refusal == NULL && !answered->report->self->has_left) {
         group_hear_seen(work, answered->report->seen);
     }
     peer_update(work, peer, answered->report->self);

@@ -13,6 +13,25 @@
 
 #include <string.h>
 
+/* Returns an epoch above all that this region knows. It borrows `region`. */
+static Redoubt__GroupEpoch next_epoch(const struct group_work *work, const char *region) {
+    Redoubt__GroupEpoch epoch = REDOUBT__GROUP_EPOCH__INIT;
+    const Redoubt__GroupLog *log = work->log;
+    int64_t latest_ms = 0;
+
+    epoch.region = (char *)(uintptr_t)region;
+    if (work->group != NULL) {
+        latest_ms = log->declined != NULL && log->declined->began_ms > log->offered_ms
+                        ? log->declined->began_ms
+                        : log->offered_ms;
+    }
+    FIELD_SET(&epoch, number, 1);
+    FIELD_SET(&epoch, began_ms,
+              work->context->now_ms > latest_ms ? work->context->now_ms : latest_ms + 1);
+    group_epoch_rise_above(&epoch, work->group != NULL ? work->group->promised : NULL);
+    return epoch;
+}
+
 /* Returns true if it has refused a configuration whose options do not fit together. */
 static bool refuses_options(const Redoubt__GroupConfig *config, Redoubt__Result *result) {
     if ((config->is_automatic || config->reads_linearizable) && !config->acks_majority) {
@@ -48,7 +67,7 @@ static bool may_group_identities(const struct group_work *work, Redoubt__GroupEp
 static void group_create(struct group_work *work, const Redoubt__GroupOrder *order,
                          Redoubt__Result *result) {
     const char *region = work->context->region;
-    Redoubt__GroupEpoch epoch = group_next_epoch(work, region);
+    Redoubt__GroupEpoch epoch = next_epoch(work, region);
 
     group_work_expect(work, order->config);
     const Redoubt__Group *other = groups_find_overlap(work->groups, order->config);
@@ -187,7 +206,7 @@ static void group_switchover(struct group_work *work, const char *region, Redoub
     } else if (member->is_joining) {
         refuse_joining(group, region, result);
     } else if (strcmp(region, work->context->region) != 0) {
-        const Redoubt__GroupEpoch epoch = group_next_epoch(work, region);
+        const Redoubt__GroupEpoch epoch = next_epoch(work, region);
         group->handover = message_new(&redoubt__group_handover__descriptor);
         group_epoch_set(&group->handover->epoch, &epoch);
         FIELD_SET(group->handover, deadline_ms, work->context->now_ms + LIMIT_GROUP_HANDOVER_MS);
@@ -201,7 +220,7 @@ static void group_failover(struct group_work *work, const Redoubt__GroupOrder *o
     const char *region = work->context->region;
     Redoubt__Group *group = work->group;
     Redoubt__GroupLog *log = work->log;
-    Redoubt__GroupEpoch epoch = group_next_epoch(work, region);
+    Redoubt__GroupEpoch epoch = next_epoch(work, region);
 
     if (order->is_automatic &&
         (!group->config->is_automatic || group_epoch_compare(order->above, group->promised) != 0)) {

@@ -83,8 +83,13 @@ void group_inherit(struct group_work *work, const Redoubt__GroupPeer *peer) {
     if (work->context->level >= LEVEL_OF_TRUSTED_RESTARTS && texts_are_equal(peer->heir, region) &&
         work->group->has_copy && group_is_sought_by(work->group, peer->region) &&
         group_epoch_compare(peer->promised, work->group->promised) == 0) {
-        group_seek(work, group_next_epoch(work, region),
-                   REDOUBT__GROUP_CAUSE__GROUP_CAUSE_AUTOMATIC);
+        Redoubt__GroupEpoch epoch = REDOUBT__GROUP_EPOCH__INIT;
+
+        /* The epoch rises as little as possible, so any failover still outranks a restart. */
+        epoch.region = (char *)(uintptr_t)region;
+        epoch.has_number = epoch.has_began_ms = true;
+        group_epoch_rise_above(&epoch, work->group->promised);
+        group_seek(work, epoch, REDOUBT__GROUP_CAUSE__GROUP_CAUSE_AUTOMATIC);
         FIELD_SET(work->log, needs_majority, true);
         FIELD_SET(work->log, waiting_ms, work->context->now_ms);
     }

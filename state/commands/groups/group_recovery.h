@@ -8,7 +8,7 @@
 /* Returns true if `a` is later than `b`. NULL is earlier than every moment. */
 bool group_moment_is_later(const Redoubt__GroupMoment *a, const Redoubt__GroupMoment *b);
 
-/* Reads a member's first response since this region restarted. The region becomes recovering if the
+/* Reads a member's response. An unconfirmed region becomes recovering if the
  * member knows a later state of it, or is too old to say. `seen` is NULL in the second case. */
 void group_hear_seen(struct group_work *work, const Redoubt__GroupMoment *seen);
 

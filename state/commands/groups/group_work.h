@@ -49,6 +49,12 @@ static inline bool group_log_has_majorities(const Redoubt__GroupLog *log) {
     return log->has_is_recovering;
 }
 
+/* Returns true if the rules of LEVEL_OF_TRUSTED_RESTARTS apply, whatever the group's options are.
+ */
+static inline bool group_log_has_level_12(const Redoubt__GroupLog *log) {
+    return log->has_is_unchecked;
+}
+
 static inline bool work_is_of_identities(const struct group_work *work) {
     return work->log->identities != NULL;
 }
