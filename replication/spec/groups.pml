@@ -14,7 +14,14 @@
  *                A member that was restored after it answered is exempt.
  *                With MAJORITY, a takeover never loses an acknowledged write, or one that a linearizable
  *                read has shown. Any member may become a candidate at any time, so this claim holds for
- *                every failure detector.
+ *                every failure detector. With TRUSTS_RESTARTS it has one exception, IS_ROLLBACK_MISSED.
+ *                With IDENTITIES, a failed item does not excuse the loss of an answering member's write.
+ *   NO_REGRESS   Without a failover command, no member's state goes back to an ancestor. A member that a
+ *                candidate with a majority has given up is exempt, unless it was that candidate's heir.
+ *                The claim also ends if a restored primary has forgotten a switchover and given up a member.
+ *   NOTICED      A region that was rolled back is recovering if a witness answers before it is confirmed.
+ *   AVAILABLE    With TRUSTS_RESTARTS and after plain restarts, any two members that reach each other get
+ *                a primary, and the other member gives receipts.
  *   CURRENT      A linearizable read shows every write that was acknowledged or read before it began.
  *   CONFLICT     A state is replaced only by a descendant, or else it is kept as a conflict.
  *   IN_SYNC      A member whose cursor has passed a row, and that does not have the name pending,
@@ -22,6 +29,7 @@
  *   CONVERGENCE  After the network heals, one member writes and all have its states. These states cover
  *                every write that counts, so no deleted secret returns with an older primary.
  *
+ * members.pml covers changes of members, and identities.pml covers how the directory travels.
  * Each inline has the name of the function that it models, unless its name begins with spec_.
  * The section "The model" of GROUPS.md lists what the model simplifies and leaves out.
  */
@@ -55,6 +63,9 @@
 #ifndef EARLY_PAGE
 #define EARLY_PAGE 0 /* with 1, the delayed message is a page from before the first command or restore */
 #endif
+#ifndef OLD_RESPONSE
+#define OLD_RESPONSE 0 /* with 1, the delayed message is a response from the lost era, before the first command */
+#endif
 #ifndef FAILURES
 #define FAILURES 0 /* items that cannot be applied */
 #endif
@@ -67,6 +78,17 @@
 #ifndef READS
 #define READS 0 /* at most 1; with MAJORITY: a linearizable read, or a write that changes nothing */
 #endif
+#ifndef REBUILDS
+#define REBUILDS 0 /* at most 1, and only without RESTORES: a voter loses the group altogether */
+#endif
+#ifndef TRUSTS_RESTARTS
+#define TRUSTS_RESTARTS 0 /* with MAJORITY: a restore either marks the store or is a silent rollback */
+#endif
+#ifndef IDENTITIES
+#define IDENTITIES 0 /* with 1, the only name is the directory, and a failed item is an unfinished transfer */
+#endif
+#define HAS_ROLLBACKS (TRUSTS_RESTARTS && RESTORES)
+#define HAS_HEIRS (REBUILDS || FAILURES && (RESTARTS || RESTORES) && !IDENTITIES)
 #define EPOCHS 8
 #define HEALING_ROUNDS 8
 
@@ -110,7 +132,18 @@ typedef Member {
     byte is_recovering; /* MAJORITY: this region may have forgotten promises and acknowledged writes */
     byte doubted;
     byte unanswered;
-    byte needs_majority;
+    byte needs_majority; /* AFTER_RESTART or AS_HEIR */
+#if TRUSTS_RESTARTS
+    byte is_unconfirmed;
+#endif
+#if HAS_ROLLBACKS
+    byte seen;           /* the highest era that this member has heard from the region with the backup */
+    byte knows_new_life; /* this member has had a message from that region after the restore */
+#endif
+#if HAS_HEIRS
+    byte heir; /* the heir's bit, or 0 */
+    byte lacks_copy;
+#endif
     byte received[3];  /* a candidate's cursor in each member's log */
     byte received_in[3]; /* between two pages: one more than the life in which the member sent the first */
     byte value[NAMES];
@@ -131,6 +164,18 @@ typedef Message {
     byte to_life;
     byte is_response;
     byte is_recovering;
+#if HAS_ROLLBACKS
+    byte era;    /* the sender's era, which stands for its life */
+    byte moment; /* the sender's era if it is confirmed, or the era that a primary relays */
+    byte seen;
+    byte receipts; /* a bit for each ticket */
+    byte shows_loss; /* only for the claims: the message makes its receiver a witness */
+    byte is_witness; /* only for the claims */
+#endif
+#if HAS_HEIRS
+    byte heir;
+    byte lacks_copy;
+#endif
     byte has_page;
     byte is_last;
     byte after;
@@ -152,6 +197,21 @@ byte backup_of = 3;
 byte writes, commands, switchovers, restarts, elections, restores, delays, failures;
 bool has_tail;     /* the backup is of a leader's disk, and may hold entries that were never committed */
 bool is_replaying; /* the restored region is applying these entries */
+#if HAS_HEIRS
+byte inherits;
+#else
+#define inherits 0
+#endif
+
+#define AFTER_RESTART 1
+#define AS_HEIR 2
+
+/* Only the region with the backup can lose a moment, and it only matters whether the restore undoes that
+ * moment. The model therefore reduces each moment of that region to one of three eras. */
+#define BEFORE_BACKUP 0
+#define LOST_ERA 1
+#define AFTER_RESTORE 2
+#define ERA(r) (r == backup_of -> LOST_ERA + restores : BEFORE_BACKUP)
 
 /* These variables exist only for the claims. */
 byte ancestors[WRITES + 1]; /* a bit for each write */
@@ -159,6 +219,20 @@ byte writes_of[NAMES];
 byte counted; /* the writes that must survive */
 byte kept;    /* MAJORITY: the writes that a candidate has kept as conflicts */
 byte apart;   /* the members on either side of a takeover that did not reach everybody */
+#if HAS_HEIRS
+byte given_up;
+#endif
+#if HAS_ROLLBACKS
+/* A witness has had a report that the region sent in the lost era while it was confirmed, either directly
+ * or through a primary. A rollback is missed if a majority without a witness has confirmed the region,
+ * and the remaining member is a witness. */
+byte witnesses;
+byte unasked;    /* that remaining member */
+bool is_in_doubt; /* the region was rolled back, is not yet confirmed, and has had no answer from a witness */
+#define IS_ROLLBACK_MISSED (witnesses & unasked)
+#else
+#define IS_ROLLBACK_MISSED 0
+#endif
 #if MAJORITY
 /* Each write has a ticket until it is acknowledged. Ticket 0 is the read's. */
 typedef Ticket {
@@ -185,7 +259,7 @@ bool is_over;
 #endif
 SCRATCH Message m;
 SCRATCH byte owner, mine_in, mine_at, wins, has_failed;
-SCRATCH byte n, i, j, x, me, point, lost, turn, is_healing;
+SCRATCH byte n, i, j, x, me, point, lost, turn, is_healing, third;
 SCRATCH short before;
 
 #define R(r) member[r]
@@ -199,6 +273,22 @@ SCRATCH short before;
 #define IS_CANDIDATE(r) (PRIMARY(R(r).promised) == r && R(r).promised != FOLLOWS(r))
 #define OTHERS(r) (7 & ~BIT(r))
 #define IS_UNDISTURBED (!apart && !failures && !restores)
+#define FAILOVER_COMMANDS (commands - switchovers - inherits)
+#if TRUSTS_RESTARTS
+#define IS_UNCONFIRMED(r) R(r).is_unconfirmed
+#else
+#define IS_UNCONFIRMED(r) 0
+#endif
+#if HAS_HEIRS
+#define HEIR(r) R(r).heir
+#define LACKS_COPY(r) R(r).lacks_copy
+#else
+#define HEIR(r) 0
+#define LACKS_COPY(r) 0
+#endif
+/* A region that has lost the group has a promise that names no member. */
+#define NO_GROUP EPOCH(0, 3)
+#define IS_ABSENT(r) (REBUILDS && R(r).promised == NO_GROUP)
 
 /* ---- Transitions of one member ---- */
 
@@ -218,6 +308,9 @@ inline reset_cursors(r) {
 #endif
     R(r).pulled = 0;
     R(r).voters = 0;
+#if HAS_HEIRS
+    R(r).heir = 0;
+#endif
     for (i : 0 .. 2) {
         R(r).received[i] = (IS_CANDIDATE(r) && i != r -> WHOLE(r) : 0);
         R(r).received_in[i] = 0
@@ -236,7 +329,7 @@ inline group_promise(r, epoch) {
 
 inline seek_next_round(r) {
     R(r).promised = NEXT_ROUND(R(r).promised) | LIFE_AND_TERM(r);
-    R(r).needs_majority = 1;
+    R(r).needs_majority = AFTER_RESTART;
     reset_cursors(r)
 }
 
@@ -268,9 +361,16 @@ inline change_leader(r) {
     fi
 }
 
-inline restart(r) {
+inline group_restart(r, is_marked) {
     life[r]++;
-#ifndef PLANT_RESTORED_MEMBER_VOTES
+#if TRUSTS_RESTARTS
+    R(r).is_unconfirmed = 1;
+#endif
+#if defined(PLANT_RESTART_ENDS_RECOVERY)
+    R(r).is_recovering = is_marked;
+#elif TRUSTS_RESTARTS && !defined(PLANT_RESTART_RECOVERS) && !defined(PLANT_MARK_IGNORED)
+    R(r).is_recovering = R(r).is_recovering || is_marked;
+#elif !defined(PLANT_RESTORED_MEMBER_VOTES) && !defined(PLANT_RETURNING_MEMBER_VOTES) && !defined(PLANT_MARK_IGNORED)
     R(r).is_recovering = MAJORITY;
 #endif
     R(r).unanswered = OTHERS(r);
@@ -290,7 +390,26 @@ inline restart(r) {
     fi
 }
 
+#if TRUSTS_RESTARTS
+#ifdef PLANT_CONFIRMED_ALONE
+#define group_may_confirm(r) R(r).is_unconfirmed
+#else
+#define group_may_confirm(r) (R(r).is_unconfirmed && R(r).unanswered != OTHERS(r))
+#endif
+
+inline spec_confirm(r) {
+    R(r).is_unconfirmed = 0;
+#if HAS_ROLLBACKS
+    unasked = (r == backup_of && is_in_doubt && R(r).unanswered != OTHERS(r) -> R(r).unanswered : unasked);
+    is_in_doubt = is_in_doubt && r != backup_of
+#endif
+}
+#endif
+
 inline group_adopt_history(r, other) {
+#ifdef PLANT_RECOVERY_ALWAYS_RESUMED
+    R(r).is_recovering = R(r).is_recovering || R(r).unanswered;
+#endif
     point = 255;
     i = R(r).branch;
     j = other;
@@ -352,10 +471,10 @@ inline group_take_over(r) {
         newest = branches;
         EACH_NAME {
             lost = counted & writes_of[n] & ~ancestors[R(r).value[n]];
-            assert(!lost || !MAJORITY && !IS_UNDISTURBED);
+            assert(!lost || !MAJORITY && !IS_UNDISTURBED || IS_ROLLBACK_MISSED);
             for (i : 0 .. 2) {
-                assert(!(lost & ancestors[R(i).value[n]]) || !HAS(R(r).pulled, i) || failures || restores && i == backup_of ||
-                       HAS(R(i).suspect, n) || R(i).promised != R(r).promised || R(i).branch != R(r).branch)
+                assert(!(lost & ancestors[R(i).value[n]]) || !HAS(R(r).pulled, i) || failures && !IDENTITIES ||
+                       restores && i == backup_of || HAS(R(i).suspect, n) || R(i).promised != R(r).promised || R(i).branch != R(r).branch)
             }
             counted = counted & ~lost
         }
@@ -382,6 +501,9 @@ inline group_take_over(r) {
     R(r).doubted = 0;
 #if MAJORITY
     R(r).unanswered = 0;
+#endif
+#if TRUSTS_RESTARTS
+    spec_confirm(r);
 #endif
     R(r).branch = branches;
     branches++;
@@ -414,6 +536,10 @@ inline group_barrier(r) {
 
 #ifdef PLANT_RESTORED_MEMBER_ACKNOWLEDGES
 #define KNOWS_PROMISES(r) 1
+#elif defined(PLANT_UNCONFIRMED_MEMBER_ACKNOWLEDGES)
+#define KNOWS_PROMISES(r) (!R(r).unanswered || !R(r).is_recovering)
+#elif TRUSTS_RESTARTS
+#define KNOWS_PROMISES(r) (!R(r).unanswered || !R(r).is_recovering && !R(r).is_unconfirmed)
 #else
 #define KNOWS_PROMISES(r) (!R(r).unanswered)
 #endif
@@ -423,13 +549,23 @@ inline group_barrier(r) {
 #define STORES(r, t) (!HAS(R(r).pending, ticket[t].name) || ticket[t].lowest > R(r).doubted)
 #endif
 
-/* The primary may answer a request as soon as one other member can report that it has the state. */
+#define GIVES_RECEIPTS(r) (R(r).promised == FOLLOWS(r) && !IS_PRIMARY(r) && KNOWS_PROMISES(r) && !LACKS_COPY(r))
+#define CONFIRMS(r, t) \
+    (ticket[t].stamp && WITHOUT_TERM(taken[ticket[t].branch]) == WITHOUT_TERM(FOLLOWS(r)) && GIVES_RECEIPTS(r) && \
+     R(r).complete >= ticket[t].stamp && STORES(r, t))
+#if HAS_ROLLBACKS
+#define IS_ACKNOWLEDGED(r, t) (ticket[t].stamp && HAS(m.receipts, t))
+#else
+#define IS_ACKNOWLEDGED(r, t) CONFIRMS(r, t)
+#endif
+
+/* The primary may answer a request as soon as one other member can report that it has the state.
+ * With rollbacks the receipt must really arrive, because it carries the member's moment. */
 inline group_ticket_check(r) {
     for (i : 0 .. writes) {
         if
-        :: ticket[i].stamp && WITHOUT_TERM(taken[ticket[i].branch]) == WITHOUT_TERM(FOLLOWS(r)) && R(r).promised == FOLLOWS(r) &&
-           !IS_PRIMARY(r) && KNOWS_PROMISES(r) && R(r).complete >= ticket[i].stamp && STORES(r, i) ->
-            assert(i || !is_read_stale); /* CURRENT */
+        :: IS_ACKNOWLEDGED(r, i) ->
+            assert(i || !is_read_stale || IS_ROLLBACK_MISSED); /* CURRENT */
             counted = counted | ticket[i].shows;
             ticket[i].branch = 0; ticket[i].stamp = 0; ticket[i].lowest = 0; ticket[i].name = 0; ticket[i].shows = 0
         :: else
@@ -477,10 +613,39 @@ inline secret_store(r, name) {
 #define IS_PULLED_BY(a, b) (IS_CANDIDATE(b) && R(a).promised == R(b).promised && R(a).branch == R(b).branch)
 #define HAS_ROWS(a, b) \
     (FEEDS(a, b) && R(b).promised == R(a).promised && \
-         (R(b).complete < R(a).complete || R(b).pending || R(b).is_recovering || R(a).offer && PRIMARY(R(a).offer) == b) || \
+         (R(b).complete < R(a).complete || R(b).pending || R(b).is_recovering || LACKS_COPY(b) || \
+          R(a).offer && PRIMARY(R(a).offer) == b) || \
      IS_PULLED_BY(a, b) && !HAS(R(b).pulled, a))
+/* A candidate goes on asking a member whose last page does not count yet. */
+#define AWAITS_VOTE(a, b) (TRUSTS_RESTARTS && HAS(R(a).pulled & ~R(a).voters, b))
+#if TRUSTS_RESTARTS
+#define AWAITS_RECEIPT(a, b) (IS_PRIMARY(a) && (CONFIRMS(b, writes) || writes && CONFIRMS(b, writes - 1)))
+#else
+#define AWAITS_RECEIPT(a, b) 0
+#endif
 #define HAS_NEWS(a, b) \
-    (R(a).promised != R(b).promised || R(a).branch != R(b).branch || HAS(R(a).unanswered, b) || HAS_ROWS(a, b))
+    (R(a).promised != R(b).promised || R(a).branch != R(b).branch || HAS(R(a).unanswered, b) || HAS_ROWS(a, b) || \
+     HAS(HEIR(a), b) || AWAITS_VOTE(a, b) || AWAITS_RECEIPT(a, b))
+
+#if HAS_ROLLBACKS
+inline group_report_add_moments(a, b) {
+    m.era = ERA(a);
+    m.seen = (m.is_response && b == backup_of -> R(a).seen : 0);
+    m.is_witness = m.is_response && b == backup_of && HAS(witnesses, a);
+    m.shows_loss = (a == backup_of -> !R(a).is_unconfirmed && m.era == LOST_ERA : IS_PRIMARY(a) && HAS(witnesses, a));
+    if
+#ifdef PLANT_UNCONFIRMED_MOMENT_SENT
+    :: a == backup_of -> m.moment = m.era
+#else
+    :: a == backup_of && !R(a).is_unconfirmed -> m.moment = m.era
+#endif
+#ifndef PLANT_MOMENT_NOT_RELAYED
+    :: a != backup_of && IS_PRIMARY(a) -> m.moment = R(a).seen
+#endif
+    :: else -> m.moment = 0
+    fi
+}
+#endif
 
 inline group_message_write(a, b, response) {
     m.from = a;
@@ -488,7 +653,20 @@ inline group_message_write(a, b, response) {
     m.life = (NAMES > 1 -> life[a] : 0); /* it matters only between two pages */
     m.to_life = (MAJORITY -> life[b] : 0);
     m.is_response = response;
+#ifdef PLANT_UNCONFIRMED_MEMBER_VOTES
     m.is_recovering = R(a).is_recovering;
+#else
+    m.is_recovering = R(a).is_recovering || IS_UNCONFIRMED(a) || MAJORITY && LACKS_COPY(a);
+#endif
+#if HAS_ROLLBACKS
+    group_report_add_moments(a, b);
+    m.receipts = 0;
+    for (i : 0 .. writes) { m.receipts = m.receipts | (m.is_response && PRIMARY(FOLLOWS(a)) == b && CONFIRMS(a, i) -> BIT(i) : 0) }
+#endif
+#if HAS_HEIRS
+    m.heir = R(a).heir;
+    m.lacks_copy = R(a).lacks_copy;
+#endif
     m.promised = R(a).promised;
     m.branch = R(a).branch;
     m.declined = R(a).declined;
@@ -537,8 +715,74 @@ inline spec_copy_message(target, source) {
     target.is_recovering = source.is_recovering; target.life = source.life; target.to_life = source.to_life;
     target.after = source.after; target.through = source.through; target.whole = source.whole;
     target.pending = source.pending; target.suspect = source.suspect; target.items = source.items;
+#if HAS_ROLLBACKS
+    target.era = source.era; target.moment = source.moment; target.seen = source.seen; target.receipts = source.receipts;
+    target.shows_loss = source.shows_loss; target.is_witness = source.is_witness;
+#endif
+#if HAS_HEIRS
+    target.heir = source.heir; target.lacks_copy = source.lacks_copy;
+#endif
     EACH_NAME { target.value[n] = source.value[n]; target.stamp[n] = source.stamp[n]; target.ballot_in[n] = source.ballot_in[n] }
 }
+
+#if HAS_ROLLBACKS
+/* A member can learn of the lost era from a primary after its first response, so every response is read. */
+inline group_hear_seen() {
+#ifdef PLANT_ONLY_FIRST_ANSWER_READ
+    m.seen = (HAS(R(me).unanswered, m.from) -> m.seen : 0);
+#endif
+#ifndef PLANT_SEEN_IGNORED
+    R(me).is_recovering = R(me).is_recovering || R(me).is_unconfirmed && restores && m.seen == LOST_ERA;
+#endif
+    assert(!is_in_doubt || !m.is_witness || R(me).is_recovering); /* NOTICED */
+    is_in_doubt = is_in_doubt && !m.is_witness
+}
+
+/* A primary's report about a third member is read only by the members that agree with that primary. */
+inline spec_hear_moment() {
+    if
+    :: me != backup_of && (m.from == backup_of || m.promised == R(me).promised && m.branch == R(me).branch) ->
+        R(me).seen = (m.moment > R(me).seen -> m.moment : R(me).seen);
+        R(me).knows_new_life = R(me).knows_new_life || DELAYS && m.era == AFTER_RESTORE;
+        witnesses = witnesses | (m.shows_loss -> BIT(me) : 0)
+    :: else
+    fi
+}
+#endif
+
+#if HAS_HEIRS
+inline group_yield() {
+    R(me).heir = (IS_CANDIDATE(me) && R(me).needs_majority == AFTER_RESTART && !R(me).heir && !m.lacks_copy -> BIT(m.from) : R(me).heir)
+}
+
+inline group_inherit() {
+    if
+    :: HAS(m.heir, me) && m.promised == R(me).promised && !R(me).lacks_copy ->
+        commands++;
+        inherits++;
+        before = NEW_EPOCH(me, me) | LIFE_AND_TERM(me);
+        group_promise(me, before);
+#ifndef PLANT_HEIR_WITHOUT_MAJORITY
+        R(me).needs_majority = AS_HEIR
+#endif
+    :: else
+    fi
+}
+#endif
+
+#if REBUILDS
+/* The region has been recovering, and without a copy, since the rebuild. */
+inline group_join() {
+    R(me).branch = m.branch;
+    R(me).promised = taken[m.branch];
+#ifndef PLANT_RETURNING_PRIMARY_WRITES
+    if
+    :: PRIMARY(R(me).promised) == me -> seek_next_round(me)
+    :: else
+    fi
+#endif
+}
+#endif
 
 inline group_merge() {
     before = R(me).promised;
@@ -572,10 +816,24 @@ inline group_merge() {
 #if RESTORES
     R(me).declined = (m.declined > R(me).declined -> m.declined : R(me).declined);
 #endif
+#if HAS_ROLLBACKS
+    group_hear_seen();
+    spec_hear_moment();
+#endif
     if
     :: m.is_response -> R(me).unanswered = R(me).unanswered & ~BIT(m.from)
     :: else
-    fi
+    fi;
+#if TRUSTS_RESTARTS
+    if
+    :: R(me).is_unconfirmed && !R(me).unanswered -> spec_confirm(me)
+    :: else
+    fi;
+#ifndef PLANT_UNCONFIRMED_PAGE_NEVER_COUNTS
+    /* The member's latest report decides whether its last page counts. */
+    R(me).voters = R(me).voters & ~BIT(m.from) | (m.is_recovering -> 0 : R(me).pulled & BIT(m.from))
+#endif
+#endif
 }
 
 inline group_upsert() {
@@ -583,6 +841,11 @@ inline group_upsert() {
      * With MAJORITY, a primary may have stamped such a replacement, and has then kept the older state itself. */
     assert(!(ancestors[R(me).value[n]] & ~ancestors[m.value[n]]) || HAS(R(me).suspect | m.suspect, n) && !IS_UNDISTURBED ||
            !(ancestors[R(me).value[n]] & ~ancestors[m.value[n]] & ~kept));
+#if HAS_HEIRS
+    /* NO_REGRESS */
+    assert(m.value[n] == R(me).value[n] || ancestors[m.value[n]] & ~ancestors[R(me).value[n]] || FAILOVER_COMMANDS || HAS(given_up, me) ||
+           switchovers && restores && apart);
+#endif
     kept = kept | (HAS(m.suspect, n) -> ancestors[R(me).value[n]] & ~ancestors[m.value[n]] : 0);
     R(me).value[n] = m.value[n];
     R(me).stamp[n] = (HAS(m.suspect, n) -> 0 : m.stamp[n]);
@@ -651,6 +914,13 @@ inline group_apply_items() {
     }
 }
 
+/* A candidate does not count a page with a failed item in these cases. */
+#if defined(PLANT_RESTART_COUNTS_FAILED_PAGE) || defined(PLANT_UNFINISHED_TRANSFER_COUNTS)
+#define NEEDS_EVERY_ITEM MAJORITY
+#else
+#define NEEDS_EVERY_ITEM (MAJORITY || IDENTITIES || R(me).needs_majority)
+#endif
+
 inline group_apply_page() {
 #if defined(PLANT_NO_PULL) || defined(PLANT_MAJORITY_WITHOUT_PULL)
     m.items = (IS_CANDIDATE(me) -> 0 : m.items);
@@ -661,8 +931,13 @@ inline group_apply_page() {
     has_failed = 0;
 #endif
     if
-    :: IS_CANDIDATE(me) && MAJORITY && has_failed /* the member sends the page again */
-    :: IS_CANDIDATE(me) && !(MAJORITY && has_failed) ->
+    :: IS_CANDIDATE(me) && NEEDS_EVERY_ITEM && has_failed -> /* the member sends the page again */
+#if HAS_HEIRS
+        group_yield()
+#else
+        skip
+#endif
+    :: IS_CANDIDATE(me) && !(NEEDS_EVERY_ITEM && has_failed) ->
         R(me).received[m.from] = (m.through > R(me).received[m.from] -> m.through : R(me).received[m.from]);
         R(me).received_in[m.from] = (m.is_last -> 0 : m.life + 1);
         if
@@ -675,6 +950,9 @@ inline group_apply_page() {
     :: else ->
         R(me).cursor = (m.through > R(me).cursor -> m.through : R(me).cursor);
         R(me).complete = (m.is_last && m.whole > R(me).complete -> m.whole : R(me).complete);
+#if REBUILDS
+        R(me).lacks_copy = R(me).lacks_copy && !m.is_last;
+#endif
 #ifdef PLANT_OLD_PAGE_ENDS_RECOVERY
         m.to_life = life[me];
 #endif
@@ -714,6 +992,12 @@ inline group_take_offer() {
 
 inline group_receive() {
     me = m.to;
+#if REBUILDS
+    if
+    :: IS_ABSENT(me) -> group_join()
+    :: else
+    fi;
+#endif
     group_merge();
     if
     :: m.has_page && m.branch == R(me).branch && m.promised == R(me).promised && !IS_PRIMARY(me) &&
@@ -722,10 +1006,28 @@ inline group_receive() {
         group_take_offer()
     :: else
     fi;
+#if REBUILDS && !defined(PLANT_EMPTY_CANDIDATE_STAYS)
+    if
+    :: R(me).lacks_copy -> group_yield()
+    :: else
+    fi;
+#endif
+#if HAS_HEIRS && !defined(PLANT_HEIR_DOES_NOT_INHERIT)
+    group_inherit();
+#endif
 #if MAJORITY
     group_ticket_check(me)
 #endif
 }
+
+/* A member ignores the messages of a life that it knows to be over. */
+#if HAS_ROLLBACKS && !defined(PLANT_EARLIER_LIFE_HEARD)
+#define IS_IGNORED (m.from == backup_of && m.era != AFTER_RESTORE && R(m.to).knows_new_life)
+#elif defined(PLANT_JOIN_ONLY_FROM_PRIMARY)
+#define IS_IGNORED (IS_ABSENT(m.to) && !IS_PRIMARY(m.from))
+#else
+#define IS_IGNORED 0
+#endif
 
 /* The actor sends a request to the peer, and the peer responds. `step` says what goes wrong. */
 inline spec_exchange() {
@@ -735,6 +1037,7 @@ inline spec_exchange() {
     fi;
     do
     :: step == (m.is_response -> RESPONSE_DELAYED : REQUEST_DELAYED) -> spec_copy_message(delayed, m); delays++; break
+    :: IS_IGNORED -> break
     :: else ->
         group_receive();
         if
@@ -761,9 +1064,22 @@ inline spec_check_convergence() {
     assert(IS_PRIMARY(j) && !R(j).offer);
     for (i : 0 .. 2) {
         assert(R(i).branch == R(j).branch && R(i).promised == R(j).promised && !R(i).pending);
-        EACH_NAME { assert(R(i).value[n] == R(j).value[n] && !(counted & writes_of[n] & ~ancestors[R(i).value[n]])) }
+        assert(!LACKS_COPY(i));
+        EACH_NAME {
+            assert(R(i).value[n] == R(j).value[n] && (!(counted & writes_of[n] & ~ancestors[R(i).value[n]]) || IS_ROLLBACK_MISSED))
+        }
     }
 }
+
+#define CHECKS_AVAILABLE (TRUSTS_RESTARTS && !RESTORES && !REBUILDS)
+#if CHECKS_AVAILABLE
+inline spec_check_available() {
+    j = PRIMARY(R((third + 1) % 3).promised);
+    assert(j != third && IS_PRIMARY(j));
+    i = 3 - third - j;
+    assert(R(i).branch == R(j).branch && GIVES_RECEIPTS(i) && R(i).complete == R(j).complete && !R(i).pending)
+}
+#endif
 
 /* ---- Steps ---- */
 
@@ -779,6 +1095,10 @@ inline spec_check_convergence() {
 #define ELECTION 20
 #define SNAPSHOT 21 /* a backup of the leader's disk, just before another leader replaces its tail */
 #define READ 22
+#define ROLL_BACK 23 /* a restore that does not mark the store */
+#define CONFIRM 24   /* a majority has answered, and the wait for the third member ends */
+#define REBUILD 25
+#define HEAL_PAIR 26 /* the actor stays cut off */
 
 inline spec_copy_member(target, source) {
     R(target).promised = R(source).promised; R(target).offer = R(source).offer;
@@ -786,6 +1106,9 @@ inline spec_copy_member(target, source) {
     R(target).cursor = R(source).cursor; R(target).complete = R(source).complete; R(target).floor = R(source).floor;
     R(target).pending = R(source).pending; R(target).suspect = R(source).suspect; R(target).term = R(source).term;
     R(target).doubted = R(source).doubted;
+#if TRUSTS_RESTARTS
+    R(target).is_recovering = R(source).is_recovering;
+#endif
     R(target).pulled = (has_tail -> R(source).pulled : 0);
     R(target).needs_majority = (has_tail -> R(source).needs_majority : 0);
     EACH_NAME {
@@ -812,7 +1135,13 @@ inline spec_take_step() {
             apart = apart | 7 & ~R(actor).pulled
         :: else
         fi;
+#if HAS_HEIRS
+        given_up = given_up | (R(actor).pulled -> OTHERS(actor) & ~R(actor).pulled & ~R(actor).heir : 0);
+#endif
         group_take_over(actor)
+#if TRUSTS_RESTARTS
+    :: step == CONFIRM -> spec_confirm(actor)
+#endif
     :: step == BACK_UP || step == SNAPSHOT || step == ELECTION ->
         if
         :: step != ELECTION -> backup_of = actor; has_tail = (step == SNAPSHOT); spec_copy_member(BACKUP, actor)
@@ -824,11 +1153,23 @@ inline spec_take_step() {
         :: else
         fi
 #endif
-    :: step == RESTART || step == RESTORE ->
+    :: step == RESTART || step == RESTORE || step == ROLL_BACK || step == REBUILD ->
         if
-        :: step == RESTORE ->
+        :: step != RESTART ->
             restores++;
             spec_copy_member(actor, BACKUP);
+#if HAS_HEIRS
+            R(actor).heir = 0;
+#endif
+#if REBUILDS
+            backup_of = actor;
+            R(actor).promised = NO_GROUP;
+            R(actor).lacks_copy = 1;
+            R(actor).is_recovering = 0;
+#endif
+#if HAS_ROLLBACKS
+            is_in_doubt = (step == ROLL_BACK);
+#endif
             R(actor).voters = 0;
             for (i : 0 .. 2) { R(actor).received[i] = 0; R(actor).received_in[i] = 0 }
             is_replaying = has_tail;
@@ -844,7 +1185,7 @@ inline spec_take_step() {
         :: else -> restarts = restarts + !is_replaying; is_replaying = 0
         fi;
         if
-        :: !is_replaying -> restart(actor)
+        :: !is_replaying -> group_restart(actor, (step == RESTORE || step == REBUILD))
         :: else
         fi
     :: step == LIFT_FENCE -> R(actor).offer = 0
@@ -866,9 +1207,16 @@ inline spec_tell() {
 #endif
 
 #if defined(PLANT_MINORITY_TAKES_OVER) || !MAJORITY
-#define MAY_TAKE_OVER (IS_CANDIDATE(actor) && (R(actor).pulled || !R(actor).needs_majority))
+#define HAS_QUORUM (R(actor).pulled || !R(actor).needs_majority)
+#elif defined(PLANT_UNCONFIRMED_CANDIDATE_TAKES_OVER)
+#define HAS_QUORUM (R(actor).pulled == OTHERS(actor) || R(actor).voters && !R(actor).is_recovering)
 #else
-#define MAY_TAKE_OVER (IS_CANDIDATE(actor) && (R(actor).pulled == OTHERS(actor) || R(actor).voters && !R(actor).is_recovering))
+#define HAS_QUORUM (R(actor).pulled == OTHERS(actor) || R(actor).voters && !R(actor).is_recovering && !IS_UNCONFIRMED(actor))
+#endif
+#ifdef PLANT_HEIR_GIVEN_UP
+#define MAY_TAKE_OVER (IS_CANDIDATE(actor) && HAS_QUORUM && !LACKS_COPY(actor))
+#else
+#define MAY_TAKE_OVER (IS_CANDIDATE(actor) && HAS_QUORUM && !LACKS_COPY(actor) && !HEIR(actor))
 #endif
 #define MAY_WRITE (IS_PRIMARY(actor) && !R(actor).offer)
 
@@ -879,7 +1227,8 @@ inline spec_choose_step() {
     :: REACHABLE == 3 -> actor = 2
     fi;
     if
-    :: if
+    :: !IS_ABSENT(actor) ->
+       if
        :: peer = (actor + 1) % REACHABLE
        :: REACHABLE == 3 -> peer = (actor + 2) % 3
        fi;
@@ -888,8 +1237,8 @@ inline spec_choose_step() {
            if
            :: step = WHOLE_PAGE
            :: step = RESPONSE_LOST
-           :: delays < DELAYS && (!EARLY_PAGE || HAS_ROWS(actor, peer) && !commands && !restores) -> step = REQUEST_DELAYED
-           :: delays < DELAYS && !EARLY_PAGE -> step = RESPONSE_DELAYED
+           :: delays < DELAYS && !OLD_RESPONSE && (!EARLY_PAGE || HAS_ROWS(actor, peer) && !commands && !restores) -> step = REQUEST_DELAYED
+           :: delays < DELAYS && !EARLY_PAGE && (!OLD_RESPONSE || ERA(peer) == LOST_ERA && !commands) -> step = RESPONSE_DELAYED
            fi
        :: NAMES > 1 && HAS_ROWS(actor, peer) -> step = PARTIAL_PAGE
        :: failures < FAILURES && HAS_ROWS(actor, peer) ->
@@ -905,18 +1254,30 @@ inline spec_choose_step() {
 #if READS
     :: MAY_WRITE && reads < READS && R(actor).stamp[0] -> step = READ
 #endif
-    :: !MAY_WRITE && commands - switchovers < FAILOVERS -> step = FAILOVER
+    :: !MAY_WRITE && !LACKS_COPY(actor) && FAILOVER_COMMANDS < FAILOVERS -> step = FAILOVER
     :: MAY_TAKE_OVER -> step = TAKE_OVER
     :: restarts < RESTARTS -> step = RESTART
     :: RESTORES && backup_of == 3 -> step = BACK_UP
     :: elections < ELECTIONS && PRIMARY(R(actor).promised) == actor -> step = ELECTION
     :: elections < ELECTIONS && RESTORES && backup_of == 3 && PRIMARY(R(actor).promised) == actor -> step = SNAPSHOT
     :: restores < RESTORES && backup_of == actor -> step = RESTORE
+#if HAS_ROLLBACKS
+    :: restores < RESTORES && backup_of == actor -> step = ROLL_BACK
+#endif
+#if TRUSTS_RESTARTS
+    :: group_may_confirm(actor) -> step = CONFIRM
+#endif
+#if REBUILDS
+    :: restores < REBUILDS -> step = REBUILD
+#endif
+#if CHECKS_AVAILABLE
+    :: REACHABLE == 3 || actor == 0 -> actor = (REACHABLE == 3 -> actor : 2); step = HEAL_PAIR
+#endif
     :: delays && delayed.to == actor -> step = LATE_ARRIVAL
 #ifdef PLANT_TIMEOUT_LIFTS_FENCE
     :: R(actor).offer -> step = LIFT_FENCE
 #endif
-    :: actor == 0 -> step = HEAL
+    :: actor == 0 || IS_ABSENT(actor) -> step = HEAL
     fi
 }
 
@@ -938,17 +1299,33 @@ end:
         d_step {
             /* Healing is a fixed schedule of faultless steps. It shares this loop with the single steps
              * because the verifier compiles much faster with one copy of spec_take_step. */
-            is_healing = (step == HEAL);
+            is_healing = (step == HEAL || step == HEAL_PAIR);
+            third = (step == HEAL_PAIR -> actor : 3);
             turn = 0;
             do
-            :: is_healing && turn == 6 * HEALING_ROUNDS -> spec_check_convergence(); is_over = 1; break
+            :: is_healing && third == 3 && turn == 6 * HEALING_ROUNDS -> spec_check_convergence(); is_over = 1; break
+#if CHECKS_AVAILABLE
+            :: third != 3 && turn == 2 * HEALING_ROUNDS -> spec_check_available(); is_over = 1; break
+#endif
             :: else ->
                 if
-                :: is_healing ->
+#if CHECKS_AVAILABLE
+                :: third != 3 ->
+                    actor = (third + 1 + turn % 2) % 3;
+                    peer = 3 - third - actor;
+                    if
+                    :: MAY_TAKE_OVER -> step = TAKE_OVER
+                    :: group_may_confirm(actor) -> step = CONFIRM
+                    :: HAS_NEWS(actor, peer) -> step = WHOLE_PAGE
+                    :: else -> step = (PRIMARY(R(actor).promised) == third -> FAILOVER : 0)
+                    fi;
+                    turn++
+#endif
+                :: is_healing && third == 3 ->
                     actor = turn / 2 % 3;
                     peer = (actor + 1 + turn % 2) % 3;
-                    step = (IS_CANDIDATE(actor) && R(actor).pulled == OTHERS(actor) -> TAKE_OVER
-                                                                                    : (HAS_NEWS(actor, peer) -> WHOLE_PAGE : 0));
+                    step = (MAY_TAKE_OVER && R(actor).pulled == OTHERS(actor) -> TAKE_OVER
+                                                                              : (!IS_ABSENT(actor) && HAS_NEWS(actor, peer) -> WHOLE_PAGE : 0));
                     turn++
                 :: else
                 fi;
@@ -963,7 +1340,7 @@ end:
             od;
 #ifdef TELL
             spec_copy_message(m, delayed);
-            n = 0; i = 0; j = 0; x = 0; me = 0; point = 0; lost = 0; turn = 0; is_healing = 0; before = 0;
+            n = 0; i = 0; j = 0; x = 0; me = 0; point = 0; lost = 0; turn = 0; is_healing = 0; third = 0; before = 0;
             owner = 0; mine_in = 0; mine_at = 0; wins = 0; has_failed = 0;
 #endif
             actor = 0;

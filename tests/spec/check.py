@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""Checks the models in replication/spec: replication.pml for links, and groups.pml for failover groups.
+"""Checks the models in replication/spec: replication.pml for links, and groups.pml, members.pml and identities.pml for failover groups.
 
-    check.py names            every transition of both models is a function of the code, every constant one of its enums
+    check.py names            every transition of each model is a function of the code, every constant one of its enums
     check.py WHAT CC          every state of the configuration WHAT, with the C compiler CC for the verifier that SPIN makes
     check.py planted CC       each planted bug of replication.pml is found
-    check.py groups_planted CC  each planted bug of groups.pml is found
+    check.py SET_planted CC   each planted bug of a set is found: groups and recovery (both in groups.pml), members or identities
 
 A claim that fails is told as the shortest way to it.
 """
@@ -16,7 +16,10 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LINKS = ROOT / "replication" / "spec" / "replication.pml"
-GROUPS = ROOT / "replication" / "spec" / "groups.pml"
+# The name of a configuration of these models begins with the model's name.
+GROUP_MODELS = {name: LINKS.with_name(f"{name}.pml") for name in ("groups", "members", "identities")}
+
+TRUSTED = dict(MAJORITY=1, TRUSTS_RESTARTS=1)
 
 # Each is as large as a few seconds allow, and large in another direction.
 CONFIGURATIONS = {
@@ -28,7 +31,6 @@ CONFIGURATIONS = {
     "both": dict(SECRETS=1, LINKS_EAST=2, LINKS_WEST=2, CHANGES=1, FLIGHTS=1),
     # Two regions that each made a secret of the name.
     "taken": dict(SECRETS=2, LINKS_EAST=2, LINKS_WEST=1, CHANGES=0, FLIGHTS=1),
-    # The configurations of groups.pml have names that begin with "groups_".
     "groups_switchover": dict(SWITCHOVERS=1, WRITES=2, FAILURES=1, DELAYS=1),
     "groups_failovers": dict(FAILOVERS=2, WRITES=2),
     "groups_pages": dict(FAILOVERS=1, NAMES=2, WRITES=3),
@@ -52,7 +54,41 @@ CONFIGURATIONS = {
     "groups_majority_reads": dict(MAJORITY=1, FAILOVERS=3, WRITES=2, READS=1),
     "groups_majority_late_pages": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2, DELAYS=1, EARLY_PAGE=1),
     "groups_majority_elections": dict(MAJORITY=1, FAILOVERS=1, ELECTIONS=1, RESTORES=1, WRITES=1),
+    "groups_power_cut": dict(TRUSTED, RESTARTS=3, FAILOVERS=1, WRITES=2, REACHABLE=2),
+    "groups_rollback": dict(TRUSTED, RESTORES=1, WRITES=1),
+    "groups_heir": dict(RESTORES=1, FAILURES=1, WRITES=2),
+    "groups_rebuild": dict(REBUILDS=1, FAILURES=1, WRITES=2),
+    "groups_identities": dict(IDENTITIES=1, FAILOVERS=1, FAILURES=1, WRITES=2),
+    "identities_deltas": dict(CHANGES=2, CANDIDACIES=1),
+    # In members.pml, a set of regions has a bit for each region.
+    "members_promotion": dict(VOTERS=0b0011, JOINING=0b0100, RESTORABLE=0b0111),
+    "members_replacement": dict(JOINING=0b1000, REMOVALS=1, REMOVABLE=0b0010, CANDIDATES=0b0100),
 }
+# CI has no time for these configurations, so they belong to the tier `all`.
+BEYOND_CI = {
+    "groups_trusted_restarts": dict(TRUSTED, RESTARTS=2, FAILOVERS=1, WRITES=1),
+    "groups_rollback_failover": dict(TRUSTED, RESTORES=1, FAILOVERS=1, WRITES=1),
+    "groups_rollback_restart": dict(TRUSTED, RESTORES=1, RESTARTS=1, WRITES=1),
+    "groups_rollback_late_messages": dict(TRUSTED, RESTORES=1, WRITES=1, DELAYS=1),
+    "groups_rollback_late_receipt": dict(TRUSTED, RESTORES=1, FAILOVERS=1, WRITES=1, DELAYS=1, OLD_RESPONSE=1),
+    "groups_rollback_heir": dict(TRUSTED, RESTORES=1, FAILURES=1, WRITES=2),
+    "groups_heir_pages": dict(RESTORES=1, FAILURES=2, NAMES=2, WRITES=2),
+    "groups_rebuild_late_messages": dict(REBUILDS=1, WRITES=2, DELAYS=1),
+    "groups_majority_rebuild": dict(MAJORITY=1, REBUILDS=1, FAILOVERS=1, WRITES=2),
+    "groups_identities_failovers": dict(IDENTITIES=1, FAILOVERS=2, FAILURES=1, WRITES=2),
+    "identities_takeovers": dict(CHANGES=2, CANDIDACIES=2),
+    "identities_three_entries": dict(ENTRIES=3, CHANGES=2, CANDIDACIES=2),
+    "identities_restore": dict(MEMBERS=2, CHANGES=2, CANDIDACIES=1, RESTORES=1),
+    "identities_late_pages": dict(MEMBERS=2, CHANGES=2, CANDIDACIES=1, DELAYS=1),
+    "members_addition": dict(VOTERS=0b0011, ADDITIONS=1, RESTORABLE=0b1111),
+    "members_joining_primary": dict(JOINING=0b1000, CANDIDATES=0b1000, WRITES=2),
+    "members_removal": dict(REMOVALS=1, RESTORABLE=0b0111),
+    "members_two_removals": dict(VOTERS=0b1111, REMOVALS=2),
+    "members_promotion_removal": dict(VOTERS=0b0011, JOINING=0b0100, REMOVALS=1, RESTORABLE=0b0111),
+    "members_deposed_primary": dict(JOINING=0b1000, REMOVALS=1, REMOVABLE=0b0001, FAILOVERS=2, CANDIDATES=0b0010, LATER_CANDIDATES=0b0100,
+                                    WRITERS=0b0010, RESTORABLE=0b1000, EARLY_BACKUP=1),
+}
+CONFIGURATIONS.update(BEYOND_CI)
 PLANTED = {
     "NO_GENERATION_CHECK": "writes",
     "WRONG_REVISION": "writes",
@@ -91,7 +127,64 @@ GROUPS_PLANTED = {
     "INHERITED_STATE_CONFIRMED": "groups_majority_reads",
     "OLD_PAGE_ENDS_RECOVERY": "groups_majority_late_pages",
 }
-PLANTED_BY_COMMAND = {"planted": PLANTED, "groups_planted": GROUPS_PLANTED}
+RECOVERY_PLANTED = {
+    "RESTART_RECOVERS": "groups_power_cut",
+    "UNCONFIRMED_PAGE_NEVER_COUNTS": "groups_power_cut",
+    "RECOVERY_ALWAYS_RESUMED": "groups_power_cut",
+    "MARK_IGNORED": "groups_rollback",
+    "SEEN_IGNORED": "groups_rollback",
+    "CONFIRMED_ALONE": "groups_rollback",
+    "UNCONFIRMED_MOMENT_SENT": "groups_rollback",
+    "MOMENT_NOT_RELAYED": "groups_rollback",
+    "UNCONFIRMED_CANDIDATE_TAKES_OVER": "groups_rollback",
+    "UNCONFIRMED_MEMBER_VOTES": "groups_rollback_failover",
+    "UNCONFIRMED_MEMBER_ACKNOWLEDGES": "groups_rollback_failover",
+    "ONLY_FIRST_ANSWER_READ": "groups_rollback_failover",
+    "RESTART_ENDS_RECOVERY": "groups_rollback_restart",
+    "EARLIER_LIFE_HEARD": "groups_rollback_late_receipt",
+    "RESTART_COUNTS_FAILED_PAGE": "groups_heir",
+    "HEIR_GIVEN_UP": "groups_heir",
+    "HEIR_DOES_NOT_INHERIT": "groups_heir",
+    "HEIR_WITHOUT_MAJORITY": "groups_heir",
+    "RETURNING_PRIMARY_WRITES": "groups_rebuild",
+    "EMPTY_CANDIDATE_STAYS": "groups_rebuild",
+    "JOIN_ONLY_FROM_PRIMARY": "groups_rebuild",
+    "RETURNING_MEMBER_VOTES": "groups_majority_rebuild",
+}
+IDENTITIES_PLANTED = {
+    "UNFINISHED_TRANSFER_COUNTS": "groups_identities",
+    "PAGES_NOT_STAGED": "identities_deltas",
+    "UNKNOWN_DELETION_FORGOTTEN": "identities_deltas",
+    "EQUAL_ENTRY_FORGOTTEN": "identities_deltas",
+    "BASE_NOT_CHECKED": "identities_deltas",
+    "REWIND_KEEPS_MARKS": "identities_deltas",
+    "COPY_KEEPS_MARKS": "identities_deltas",
+    "COPY_WITHOUT_CHANGES": "identities_deltas",
+    "ANY_SENDER_CONTINUES": "identities_deltas",
+    "SUSPECT_STATE_MARKED": "identities_takeovers",
+    "STAGING_SURVIVES_PROMISE": "identities_takeovers",
+    "STAGING_SURVIVES_ITEM": "identities_three_entries",
+    "STAGING_SURVIVES_RESTORE": "identities_restore",
+    "COPIES_MIXED": "identities_late_pages",
+}
+MEMBERS_PLANTED = {
+    "PAGE_SURVIVES_PROMOTION": "members_promotion",
+    "JOINING_MEMBER_NOT_PULLED": "members_promotion",
+    "CHANGE_WITHOUT_MAJORITY": "members_replacement",
+    "CHANGE_BEFORE_CATCH_UP": "members_replacement",
+    "JOINING_PRIMARY_COUNTS": "members_joining_primary",
+    "REMOVED_VOTER_NOT_ASKED": "members_removal",
+    "REMOVAL_CONFIRMED_AT_ONCE": "members_removal",
+    "NO_EXCEPTION": "members_removal",
+    "RECOVERY_NOT_RESUMED": "members_deposed_primary",
+}
+PLANTED_BY_COMMAND = {
+    "planted": PLANTED,
+    "groups_planted": GROUPS_PLANTED,
+    "recovery_planted": RECOVERY_PLANTED,
+    "identities_planted": IDENTITIES_PLANTED,
+    "members_planted": MEMBERS_PLANTED,
+}
 MEMORY_MB = 1900
 DEPTH = 100000
 # These flags make the verifier about twice as fast. They turn off state compression, and replace SPIN's slow bounds checks with the compiler's.
@@ -99,7 +192,7 @@ FAST = ["-O1", "-DNOCOMP", "-DNOBOUNDCHECK", "-fsanitize=bounds", "-fsanitize-un
 
 
 def model_of(what):
-    return GROUPS if what.startswith("groups_") else LINKS
+    return GROUP_MODELS.get(what.split("_")[0], LINKS)
 
 
 def defines(options):
@@ -157,8 +250,9 @@ def check_configuration(what, compiler):
 def check_planted(planted, compiler):
     missed = 0
     for bug, what in planted.items():
+        flags = FAST if what in BEYOND_CI else ["-DCOLLAPSE"]
         with tempfile.TemporaryDirectory() as name:
-            said = search(pathlib.Path(name), model_of(what), compiler, {**CONFIGURATIONS[what], f"PLANT_{bug}": 1}, "-DCOLLAPSE")
+            said = search(pathlib.Path(name), model_of(what), compiler, {**CONFIGURATIONS[what], f"PLANT_{bug}": 1}, *flags)
         violated = re.search(r"assertion violated .*", said)
         print(f"{bug}: {violated[0][:150] if violated else 'NOT FOUND'}")
         missed += 0 if violated else 1
@@ -167,7 +261,7 @@ def check_planted(planted, compiler):
 
 def check_names():
     """`inline name(` and `#define name(` in lower case are functions; KINDS_ and VERDICTS_ have their enums' numbers."""
-    model = LINKS.read_text() + GROUPS.read_text()
+    model = "".join(path.read_text() for path in (LINKS, *GROUP_MODELS.values()))
     sources = "\n".join(p.read_text() for folder in ("state/commands", "replication", "storage") for p in sorted((ROOT / folder).rglob("*.c")))
     schema = (ROOT / "storage" / "record.proto").read_text() + (ROOT / "state" / "commands" / "command.proto").read_text()
     findings = []
