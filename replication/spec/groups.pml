@@ -18,7 +18,8 @@
  *                With IDENTITIES, a failed item does not excuse the loss of an answering member's write.
  *   NO_REGRESS   Without a failover command, no member's state goes back to an ancestor. A member that a
  *                candidate with a majority has given up is exempt, unless it was that candidate's heir.
- *                The claim also ends if a restored primary has forgotten a switchover and given up a member.
+ *                The claim does not cover a switchover together with a restore, because the restored
+ *                region may have forgotten the switchover, and then take over without the third member.
  *   NOTICED      A region that was rolled back is recovering if a witness answers before it is confirmed.
  *   AVAILABLE    With TRUSTS_RESTARTS and after plain restarts, any two members that reach each other get
  *                a primary, and the other member gives receipts.
@@ -302,7 +303,7 @@ inline epoch_of_stamp(last, at) {
 }
 
 /* Positions above `complete` have a meaning only while the same sender fills the gaps below them. */
-inline reset_cursors(r) {
+inline group_reset_cursors(r) {
 #ifndef PLANT_CURSOR_KEPT
     R(r).cursor = R(r).complete;
 #endif
@@ -324,13 +325,13 @@ inline group_promise(r, epoch) {
     fi;
     R(r).promised = epoch;
     R(r).needs_majority = 0;
-    reset_cursors(r)
+    group_reset_cursors(r)
 }
 
 inline seek_next_round(r) {
     R(r).promised = NEXT_ROUND(R(r).promised) | LIFE_AND_TERM(r);
     R(r).needs_majority = AFTER_RESTART;
-    reset_cursors(r)
+    group_reset_cursors(r)
 }
 
 inline branch_off(r, at) {
@@ -355,7 +356,7 @@ inline change_leader(r) {
 #ifndef PLANT_CANDIDATE_KEEPS_TERM
     :: IS_CANDIDATE(r) ->
         R(r).promised = WITHOUT_TERM(R(r).promised) | R(r).term;
-        reset_cursors(r)
+        group_reset_cursors(r)
 #endif
     :: else
     fi
@@ -452,7 +453,7 @@ inline group_adopt_history(r, other) {
     }
 #endif
     R(r).cursor = MIN(R(r).cursor, point);
-    reset_cursors(r);
+    group_reset_cursors(r);
     R(r).cursor = (x -> x : R(r).cursor)
 }
 
@@ -507,7 +508,7 @@ inline group_take_over(r) {
 #endif
     R(r).branch = branches;
     branches++;
-    reset_cursors(r)
+    group_reset_cursors(r)
 }
 
 #if MAJORITY
@@ -844,7 +845,7 @@ inline group_upsert() {
 #if HAS_HEIRS
     /* NO_REGRESS */
     assert(m.value[n] == R(me).value[n] || ancestors[m.value[n]] & ~ancestors[R(me).value[n]] || FAILOVER_COMMANDS || HAS(given_up, me) ||
-           switchovers && restores && apart);
+           switchovers && restores);
 #endif
     kept = kept | (HAS(m.suspect, n) -> ancestors[R(me).value[n]] & ~ancestors[m.value[n]] : 0);
     R(me).value[n] = m.value[n];

@@ -131,7 +131,7 @@ SCRATCH byte i, w, set;
 
 /* ---- Transitions of one region ---- */
 
-inline reset_cursors(r) {
+inline group_reset_cursors(r) {
     R(r).pulled = 0;
     R(r).votes = 0;
     R(r).confirming = 0;
@@ -142,7 +142,7 @@ inline reset_cursors(r) {
 /* A promise that names this region, and that it learns from another, is from an earlier life. */
 inline group_promise(r, e) {
     if
-    :: e > R(r).promised -> R(r).promised = (PRIMARY(e) == r -> NEXT_ROUND(e) : e); reset_cursors(r)
+    :: e > R(r).promised -> R(r).promised = (PRIMARY(e) == r -> NEXT_ROUND(e) : e); group_reset_cursors(r)
     :: else
     fi
 }
@@ -152,7 +152,7 @@ inline group_restart(r) {
     R(r).took_shortcut = 0;
     R(r).unanswered = 15 & ~BIT(r);
     R(r).promised = (IS_MEMBER(r) && PRIMARY(R(r).promised) == r -> NEXT_ROUND(R(r).promised) : R(r).promised);
-    reset_cursors(r)
+    group_reset_cursors(r)
 }
 
 inline group_config_set(r, other) {
@@ -202,12 +202,12 @@ inline group_merge(r, other) {
         :: group_is_older(r, other) ->
             group_config_set(r, other);
 #ifndef PLANT_PAGE_SURVIVES_PROMOTION
-            reset_cursors(r)
+            group_reset_cursors(r)
 #endif
         :: else
         fi;
         if
-        :: R(other).epoch > R(r).epoch -> R(r).epoch = R(other).epoch; resume_recovery(r); reset_cursors(r)
+        :: R(other).epoch > R(r).epoch -> R(r).epoch = R(other).epoch; resume_recovery(r); group_reset_cursors(r)
         :: else
         fi;
         group_promise(r, R(other).promised)
@@ -251,7 +251,7 @@ inline group_take_over(r) {
     fi;
     R(r).epoch = R(r).promised;
     R(r).is_recovering = 0;
-    reset_cursors(r);
+    group_reset_cursors(r);
     R(r).anchor = R(r).value
 }
 
@@ -394,7 +394,7 @@ inline spec_take_step() {
         written_in[writes] = R(actor).epoch;
         ancestors[writes] = ancestors[R(actor).value] | BIT(writes);
         R(actor).value = writes
-    :: step == FAILOVER -> failovers++; R(actor).promised = EPOCH(failovers, actor); reset_cursors(actor)
+    :: step == FAILOVER -> failovers++; R(actor).promised = EPOCH(failovers, actor); group_reset_cursors(actor)
     :: step == TAKE_OVER -> group_take_over(actor)
     :: step == ADD ->
         additions++;
