@@ -1,14 +1,24 @@
 #include "jobs/settled_conflicts.h"
 
-#include "api/admin/kept_secrets.h"
-#include "api/secretsmanager/secret_value.h"
+#include "model/stages.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 
-static bool has_same_current(const Redoubt__Secret *a, const Redoubt__Secret *b) {
-    const Redoubt__Version *in_a = secret_value_current(a), *in_b = secret_value_current(b);
+/* Returns true if `present` lacks a value of `kept`, or lacks its later choice of AWSCURRENT. */
+static bool lacks_version(const Redoubt__Secret *kept, const Redoubt__Secret *present) {
+    for (size_t i = 0; i < kept->n_versions; i++) {
+        const Redoubt__Version *version = kept->versions[i];
+        const Redoubt__Version *same = version_find(present, version->id);
 
-    return in_a == NULL || (in_b != NULL && version_has_digest(in_b, &in_a->digest));
+        if (version->has_kind && !kept_value_is_in(version, present)) {
+            return true;
+        }
+        if (kept->changed_ms > present->changed_ms && version_carries(version, STAGE_CURRENT) &&
+            (same == NULL || !version_carries(same, STAGE_CURRENT))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool conflict_is_settled(const struct view *view, const Redoubt__Overwritten *conflict) {
@@ -17,10 +27,9 @@ bool conflict_is_settled(const struct view *view, const Redoubt__Overwritten *co
 
     if (conflict->is_deletion || view_secret(view, conflict->account, kept->name, &present) != OK ||
         present == NULL || present->group == NULL || present->group->is_suspect ||
-        kept_count_missing(conflict, present).value > 0) {
+        lacks_version(kept, present)) {
         return false;
     }
     return texts_are_equal(kept->policy, present->policy) &&
-           (!kept->has_deletion_ms || present->has_deletion_ms) &&
-           (kept->changed_ms <= present->changed_ms || has_same_current(kept, present));
+           (!kept->has_deletion_ms || present->has_deletion_ms);
 }

@@ -4,15 +4,6 @@
 
 #include <inttypes.h>
 
-bool kept_value_is_in(const Redoubt__Version *version, const Redoubt__Secret *secret) {
-    for (size_t i = 0; secret != NULL && i < secret->n_versions; i++) {
-        if (version_has_digest(secret->versions[i], &version->digest)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 struct opt_int kept_count_missing(const Redoubt__Overwritten *entry,
                                   const Redoubt__Secret *present) {
     int64_t n = 0;

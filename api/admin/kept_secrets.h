@@ -6,9 +6,6 @@
 #include "api/admin/admin.h"
 #include "storage/overwritten.h"
 
-/* Returns true if any version of `secret` has the value of `version`, whatever its version id.
- * `secret` may be NULL. */
-bool kept_value_is_in(const Redoubt__Version *version, const Redoubt__Secret *secret);
 /* Counts the values of `entry` that `present` lacks. With NULL, it counts all values. */
 struct opt_int kept_count_missing(const Redoubt__Overwritten *entry,
                                   const Redoubt__Secret *present);

@@ -68,4 +68,15 @@ void version_drop(struct txn *txn, const char *account, Redoubt__Secret *secret,
 void labels_load(const Redoubt__Secret *secret, struct stages *ret);
 void labels_store(Redoubt__Secret *secret, const struct stages *stages);
 
+/* Returns true if a version of `secret`, which may be NULL, has the value of `version`. */
+static inline bool kept_value_is_in(const Redoubt__Version *version,
+                                    const Redoubt__Secret *secret) {
+    for (size_t i = 0; secret != NULL && i < secret->n_versions; i++) {
+        if (version_has_digest(secret->versions[i], &version->digest)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 #endif

@@ -1,7 +1,8 @@
 """Three regions of three nodes with a group that has `--acks majority --automatic`, under every kind of fault (soak_nemesis.py).
 
 Clients in all regions write and read, and no command repairs anything. The writes and the reads that ask for it must be linearizable, by our checker
-and by Porcupine (soak_history.py). In the end every region has every acknowledged write.
+and by Porcupine (soak_history.py). In the end every region has every acknowledged write. An administrator creates, restricts and deletes users
+meanwhile (identity_load.py).
 
 REDOUBT_HISTORY_SECONDS sets the length of the run, and `pytest -s` shows its progress. REDOUBT_SEED replays its choices, but not its timing.
 REDOUBT_SOAK_FOLDER names the folder that gets the history and the servers' logs.
@@ -26,6 +27,7 @@ import programs
 from clock import SIGNER, signing_by_thread
 from cluster import REGIONS, eventually
 from history import NO_SECRET, OK, REFUSED, UNKNOWN, WRITES, Violation
+from identity_load import IdentityLoad
 from machine import lacks
 from nemesis import STUCK_SECONDS, Client, Secrets, seconds
 from netns import Network
@@ -316,11 +318,14 @@ def test_soak(network, tmp_path):
             groups.create(cluster, options=("--acks", "majority", "--automatic"))
             history, secrets, problems = SavedHistory(file), Secrets(groups.PREFIX + "soak"), []
             nemesis = Faults(cluster, history, problems)
+            administrator = IdentityLoad(cluster, SEED)
+            administrator.start()
             endure(nemesis, history, applications(cluster, history, secrets, problems))
             report(history, nemesis, cluster, history.clock())
             moves = takeovers(cluster)
             read_everything(cluster, history, secrets.names, problems)
             nemesis.wait_settled("in-sync")
+            administrator.finish()
             print(f"acknowledged writes that some region lacks: {compare_regions(cluster, history, problems)}")
         finally:
             for node in cluster.nodes_of():

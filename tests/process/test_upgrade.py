@@ -8,7 +8,10 @@ import shutil
 
 import pytest
 
-from cluster import BINARY, LEVEL, eventually
+import groups
+from cluster import BINARY, LEVEL, Cluster, eventually
+from groups import EAST, EUROPE, WEST
+from identity_load import IdentityLoad
 from releases import RELEASES, release_binary
 from runbook import REGION, SEED, Load, assert_same_on, members, region, status, wait_voter
 
@@ -84,6 +87,38 @@ def test_from_a_former_release(release):
         load.assert_kept(three.client(REGION))
         assert len(assert_same_on(three, nodes)) == len(load.acked)
         print(f"{len(load.times)} writes, {load.reads} reads, {load.failures} tried again")
+
+
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+def test_identities_survive_an_upgrade_and_then_their_home(release):
+    """Release 0.2.0 has no groups. With 0.3.0 the group exists, and the home has moved, before the upgrade."""
+    def create_group():
+        groups.create(cluster, options=("--acks", "majority", "--automatic"))
+    with Cluster() as cluster:
+        cluster.binaries = dict.fromkeys(cluster.regions, release_binary(release))
+        cluster.start()
+        home = EAST
+        if release == "0.3.0":
+            create_group()
+            home = groups.command(cluster, EAST, "region", "move-home", WEST)["home"]
+        load = IdentityLoad(cluster, SEED)
+        load.start()
+        for name in (EUROPE, WEST, EAST):
+            cluster.stop(name)
+            del cluster.binaries[name]
+            cluster.start(name)
+            load.go_on(1)
+        for name in (WEST, EAST, EUROPE):
+            cluster.node_command(name, "raise-level")
+            load.go_on(1)
+        if release == "0.2.0":
+            create_group()
+        eventually(lambda: groups.run(cluster, EAST, "failover-group", "show", "@identities").returncode == 0, what="the group of the identities")
+        assert groups.wait_settled(cluster, EAST, "@identities")["primary"] == home
+        cluster.kill(home)
+        load.go_on(2)
+        cluster.start(home)
+        load.finish()
 
 
 def test_nodes_change_back_and_forth_until_the_level_is_raised():

@@ -127,9 +127,9 @@ MUTANTS = {
     "group_no_round": (
         "state/commands/groups/group_epochs.c",
         """        seek_next_round(work);
-        reset_cursors(work);
+        group_reset_cursors(work);
 """,
-        """        reset_cursors(work);
+        """        group_reset_cursors(work);
 """,
         "is a second writer", "--groups"),
     "group_restart_lifts_fence": (

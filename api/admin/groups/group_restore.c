@@ -7,6 +7,7 @@
 #include "model/secret_id.h"
 #include "model/stages.h"
 #include "state/commands/groups/group_valid.h"
+#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/groups/group_keys.h"

@@ -24,6 +24,15 @@ enum errc view_groups(const struct view *view, Redoubt__Groups **ret) {
     return OK;
 }
 
+enum errc view_all_groups(const struct view *view, Redoubt__Groups **ret) {
+    return view_groups(view, ret);
+}
+
+enum errc view_identity_group(const struct view *view, Redoubt__Groups **ret) {
+    *ret = NULL;
+    return OK;
+}
+
 enum errc view_group_log(const struct view *view, uint64_t id, Redoubt__GroupLog **ret) {
     *ret = fake_groups.log;
     return OK;

@@ -6,10 +6,8 @@
 #include "tests/unit/replication/directories.h"
 #include "tests/unit/support/proposals_fake.h"
 
-#include "model/json_text.h"
 #include "net/peer_client.h"
 #include "replication/identities/directory_news.h"
-#include "replication/witness.h"
 #include "storage/directory_seal.h"
 
 enum { SITES = 3, STEP_MS = 50, TAKEOVER_MS = 30 * 1000, A_WHILE_MS = 25 * 1000 };
@@ -23,7 +21,6 @@ struct site {
     bool is_cut_off;
     const char *unreached;              /* its calls to this region fail; may be NULL */
     bool is_follower;                   /* its node does not lead */
-    unsigned n_records;                 /* the audit records that it has written */
     bool misses_news;                   /* only its queries for pages are answered */
     struct peer_call *calls[2 * SITES]; /* under way */
     size_t n_calls;
@@ -93,34 +90,13 @@ static inline bool reaches(const struct site *site, const struct site *other) {
            (site->unreached == NULL || site_of(site->unreached) != other);
 }
 
-/* Answers ProbeRegion. */
-static inline void testify(const struct site *witness, struct peer_call *call) {
-    AUTO(json_text_release) json_t *question = NULL;
-
-    assert_int_equal(json_text_parse(call->body.data, call->body.len, &question, NULL), OK);
-    const char *region = json_string_value(json_object_get(question, "region"));
-
-    buf_printf(&call->response, "{\"state\":\"%s\"}",
-               reaches(witness, site_of(region)) ? WITNESS_ALIVE : WITNESS_SILENT);
-}
-
-static inline void count_record(void *arg, const struct region_event *event) {
-    assert_string_equal(event->name, "IdentityHomeMoved");
-    ((struct site *)arg)->n_records++;
-}
-
 /* Answers the site's last call in the place of the peer listener. */
 static inline void answer(struct site *site) {
     struct peer_call *call = site->calls[--site->n_calls];
     struct site *other = site_of(call->region);
 
     call->code = ERR_REGION_UNREACHABLE;
-    if (reaches(site, other) && strcmp(call->path, WITNESS_PATH) == 0) {
-        call->code = OK;
-        call->status = 200;
-        buf_init(&call->response, LIMIT_PEER_BODY);
-        testify(other, call);
-    } else if (reaches(site, other) && !(site->misses_news && asks_for_news(call))) {
+    if (reaches(site, other) && !(site->misses_news && asks_for_news(call))) {
         const struct directory_eyes eyes = {other->region.m.region, machine_view(&other->region.m),
                                             other->region.keyring, other->home};
         call->code = OK;
@@ -163,15 +139,13 @@ static inline void stop(const char *region) {
 
 static inline void start(const char *region, const char *home) {
     struct site *site = site_of(region);
-    const struct directory_follower_options options = {
-        .region = site->region.m.region,
-        .home = home,
-        .engine = site->region.m.engines[0],
-        .keyring = site->region.keyring,
-        .client = (struct peer_client *)site,
-        .regions = site->peers,
-        .world = &world,
-        .auditor = {.write = count_record, .arg = site}};
+    const struct directory_follower_options options = {.region = site->region.m.region,
+                                                       .home = home,
+                                                       .engine = site->region.m.engines[0],
+                                                       .keyring = site->region.keyring,
+                                                       .client = (struct peer_client *)site,
+                                                       .regions = site->peers,
+                                                       .world = &world};
 
     stop(region);
     site->home = home;
