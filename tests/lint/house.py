@@ -51,7 +51,8 @@ LAYERS = {
     "server": ["server/config", "server/node", "server/command", "server/app", "server/agent", "server/cli", "server/dev", "server/setup", "server"],
 }
 # These subfolders only group files, and belong to the layer of their parent.
-SAME_LAYER = {folder: folder.rpartition("/")[0] for folder in ("storage/groups", "state/commands/groups", "replication/groups", "replication/identities",
+SAME_LAYER = {folder: folder.rpartition("/")[0] for folder in ("storage/groups", "state/commands/groups", "state/commands/identities", "replication/groups",
+               "replication/identities",
                                                                "api/routing", "api/admin/groups", "server/dev/test")}
 VENDORS = {  # pattern of the header: folders
     r"openssl/": ["crypto"],

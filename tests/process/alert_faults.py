@@ -318,13 +318,14 @@ def a_failover_group_is_split(watch):
         watch.expect()
         cluster.spoil(CUT)
         east.put_secret_value(SecretId="app/db", SecretString="lost")
-        cut = (f"PeerUnreachable {EAST}>{WEST}", f"PeerUnreachable {WEST}>{EAST}", f"IdentitiesStale {WEST}", f"GroupMemberAbsent {EAST}",
-               f"GroupLag {EAST}")
-        watch.expect(*cut, f"GroupWithoutPrimary {WEST}")
-        groups.failover(cluster, WEST)
+        cluster.client(EAST, service="iam").create_user(UserName="lost")
+        cut = (f"PeerUnreachable {EAST}>{WEST}", f"PeerUnreachable {WEST}>{EAST}", f"GroupMemberAbsent {EAST}", f"GroupLag {EAST}")
+        watch.expect(*cut, f"GroupWithoutPrimary {WEST}", f"IdentitiesStale {WEST}", f"IdentitiesUnwritable {WEST}")
+        groups.command(cluster, WEST, "failover", "--to", WEST, "--accept-data-loss")
         watch.expect(*cut, f"GroupMemberAbsent {WEST}", f"GroupPrimariesDisagree {EAST}", f"GroupPrimariesDisagree {WEST}")
         cluster.spoil({})
-        watch.expect(f"GroupConflicts {EAST}")
+        watch.expect(f"GroupConflicts {EAST}", f"IdentityChangesLost {EAST}")
+        groups.command(cluster, EAST, "region", "lost-identities", "--acknowledge")
         discard_conflicts(cluster, EAST)
         watch.expect()
 
@@ -335,6 +336,7 @@ def a_failover_group_loses_its_majority(watch):
     with Cluster() as cluster:
         lost, heir, third = groups.EUROPE, groups.EAST, groups.WEST
         groups.create(cluster.start(), regions=(lost, heir, third), options=("--acks", "majority", "--automatic", "--prefer", heir))
+        groups.command(cluster, lost, "failover-group", "update", groups.GROUP, "--no-trust-restarts")
         watch.begin(cluster)
         cluster.kill(lost)
         watch.expect_among(f"GroupFailedOver {heir}")

@@ -208,7 +208,7 @@ def test_moving_the_identities_needs_the_right_in_every_region_and_names_its_cal
     assert status in (400, 403) and "not authorized" in json.dumps(answer), answer
     site.grant(user, allow("redoubt:*"))
     assert ask(site.cluster.endpoint(WEST), "MoveIdentityHome", user.key, WEST, region=WEST)[0] == 200
-    followed = {event["awsRegion"] for event in records(site.cluster) if event["eventName"] == "FollowIdentityHome" and user.arn in json.dumps(event)}
+    followed = {event["awsRegion"] for event in records(site.cluster) if event["eventName"] == "OrderGroup" and user.arn in json.dumps(event)}
     assert EAST in followed
     groups.command(site.cluster, EAST, "region", "move-home", EAST)
 

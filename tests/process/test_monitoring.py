@@ -123,6 +123,8 @@ TIMES = {
     "DuplicatePrimaries": (5, 1, {"secrets_duplicate_primaries" + PEER: steps(0, 1)}),
     "SecretsLocked": (5, 1, {"secrets_locked": steps(0, 1)}),
     "AccountCopiesFailed": (5, 1, {"account_copies_failed": steps(0, 1)}),
+    "IdentitiesUnwritable": (2, 0, {"identity_writable": steps(1, 0)}),
+    "IdentityChangesLost": (0, 0, {"identity_lost_changes": steps(0, 1)}),
     "IdentitiesStale": (5, 0, {"identity_home": always(0), "identity_copy_age_seconds": steps(300, 301)}),
     "KeyExchangeFailing": (5, 1, {"key_exchange_failing_seconds" + PEER: steps(0, 1)}),
     "CloudRegionStale": (10, 0, {"cloud_last_seen_timestamp_seconds" + PEER: steps(ago(1800), ago(1801))}),

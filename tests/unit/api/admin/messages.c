@@ -417,7 +417,8 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
     "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
     "s,reason:s}]," GROUP_OPTIONS ",turned_off:[s]}"
 #define GROUP_SUMMARY                                                                              \
-    "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,is_leaving:b," GROUP_OPTIONS
+    "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,is_leaving:b," GROUP_OPTIONS            \
+    ",trusts_restarts:b"
 #define GROUP_MOVED                                                                                \
     "{group:s,primary:s,former_primary:s,epoch:n,method:s,is_moved:b,is_pending:b,can_move:b,"     \
     "obstacle:s,may_lose_changes:b,missing:s,unreachable:s,note:s}"
@@ -513,7 +514,7 @@ static const struct pinned_op {
      GROUP_CHANGED},
     {"UpdateFailoverGroup", "POST /v1/groups/update",
      "{group:s!,add_region:s,remove_region:s,keys:s,functions:s,acks:s,automatic:b,preferred:s,"
-     "reads:s,how:s}",
+     "reads:s,trusts_restarts:b,how:s}",
      GROUP_CHANGED},
     {"DeleteFailoverGroup", "POST /v1/groups/delete", "{group:s!,force:b}",
      "{group:s,primary:s,is_deleted:b}"},
@@ -592,6 +593,8 @@ static const struct pinned_op {
     {"MoveIdentityHome", "POST /v1/identities/move", "{region:s!,how:s}",
      "{home:s,former_home:s,epoch:n,is_moved:b,can_move:b,obstacle:s,source:s,may_lose_changes:b,"
      "missing:s,unreachable:s,left_behind:s}"},
+    {"AcknowledgeLostIdentities", "POST /v1/identities/lost", "{how:s}",
+     "{region:s,count:n,changes:[{entry:s,change:s}]}"},
     {"FollowIdentityHome", "POST /v1/identities/follow",
      "{home:s!,source:s!,principal:s,caller:s,epoch:n,only_at_home:b}", "{is_followed:b}"},
     {"CreateInvitation", "POST /v1/invitations/create", "{document:s!}", NULL},

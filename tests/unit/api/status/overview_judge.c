@@ -527,6 +527,9 @@ static void add_majority_group(unsigned voters) {
         own_group.members[own_group.n_members++] =
             (struct group_member_summary){.region = "us-west-2"};
         own_group.is_automatic = west_group.is_automatic = true;
+        region.checks.identities =
+            (struct identities_summary){.is_grouped = true, .group = own_group};
+        region.checks.identities.group.can_fail_over = true;
     }
 }
 
@@ -558,6 +561,24 @@ static void test_a_majority_of_three(void **state) {
     FINDS("(group_failed_over)", add_majority_group(3), SAY(own_group.cause, GROUP_BY_AUTOMATIC));
     own_group.began_ms = west_group.began_ms = NOW_MS - (int64_t)15 * 60 * 1000;
     assert_string_equal(kinds_found(), "");
+}
+
+static void test_the_group_of_the_identities(void **state) {
+    struct identities_summary *const identities = &region.checks.identities;
+
+    FINDS("(identities_unprotected)", add_majority_group(3), identities->is_grouped = false);
+    assert_says("one of them must be the home: redoubt region move-home us-east-1");
+    FINDS("(identities_unprotected)", add_majority_group(3),
+          identities->group.can_fail_over = false);
+    FINDS("identities_unwritable", add_majority_group(3), identities->group.is_writable = false);
+    FINDS("group_member_refusing", add_majority_group(3),
+          SAY(identities->group.members[0].refusal, "It has another group."));
+    FINDS("identity_changes_lost", identities->lost_changes = 2);
+    assert_says("has undone 2 changes of users, keys or policies. | To list them");
+    FINDS("identity_changes_lost", identities->lost_changes = identities->lost_withdrawals = 1);
+    assert_says("A withdrawn right may work again.");
+    FINDS("(group_distrusts_restarts)", add_majority_group(3), own_group.distrusts_restarts = true,
+          region.level = 12);
 }
 
 static void test_how_one_of_two_members_goes_on(void **state) {
@@ -626,6 +647,7 @@ int main(void) {
         cmocka_unit_test(test_members_of_failover_groups),
         cmocka_unit_test(test_primaries_of_failover_groups),
         cmocka_unit_test(test_a_majority_of_three),
+        cmocka_unit_test(test_the_group_of_the_identities),
         cmocka_unit_test(test_how_one_of_two_members_goes_on),
         cmocka_unit_test(test_every_kind_was_reported)};
 
