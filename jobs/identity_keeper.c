@@ -275,6 +275,9 @@ static bool follow_setting(const struct round *round) {
     const char *region = round->service->region, *setting = round->service->identity_home;
     const bool has_changed = round->head->overridden[0] != '\0';
 
+    if (has_changed && group_is_recovering(round->group, round->log)) {
+        return true; /* a restore may only have brought the former setting back */
+    }
     if (has_changed && group_find_member(round->group->config, setting) == NULL) {
         return !group_is_led_by(round->group, region) ||
                order(round, REDOUBT__GROUP_ORDER_KIND__GROUP_DELETE, NULL, NULL);

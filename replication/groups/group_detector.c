@@ -132,8 +132,14 @@ static void order_failover(struct group_detector *detector, struct watched_group
         suspicion == SUSPICION_FENCED ? group->handover->epoch : group->promised;
     Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
 
-    LOG_WARN("group.candidate", F_STR("group", group->config->name),
-             F_STR("suspect", suspect->region), F_STR("reason", group_suspicion_name(suspicion)));
+    if (config_is_of_identities(group->config)) {
+        LOG_WARN("directory.candidate", F_STR("suspect", suspect->region),
+                 F_STR("reason", group_suspicion_name(suspicion)));
+    } else {
+        LOG_WARN("group.candidate", F_STR("group", group->config->name),
+                 F_STR("suspect", suspect->region),
+                 F_STR("reason", group_suspicion_name(suspicion)));
+    }
     FIELD_SET(&order, kind, REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER);
     FIELD_SET(&order, id, group->id);
     FIELD_SET(&order, is_automatic, true);

@@ -288,11 +288,11 @@ static enum errc await_first_copy(struct cli *cli, struct err *err) {
     }
 }
 
-static bool identities_follow(const json_t *identities, const json_t *group) {
-    return member_bool(identities, "is_settled") &&
-           member_bool(identities, "automatic") == member_bool(group, "automatic") &&
-           json_array_size(member_get(identities, "members")) ==
-               json_array_size(member_get(group, "members"));
+static bool identities_follow(const struct cli *cli, const json_t *identities, const json_t *group) {
+    const bool changes_members = arg_given(cli, "add-region") || arg_given(cli, "remove-region");
+
+    return member_bool(identities, "is_settled") && (member_bool(identities, "automatic") || !member_bool(group, "automatic")) &&
+           (!changes_members || json_array_size(member_get(identities, "members")) == json_array_size(member_get(group, "members")));
 }
 
 /* The identities follow a change of the group within a moment, if their home is a member. The wait
@@ -310,7 +310,7 @@ static void await_identities(struct cli *cli) {
     }
     while (!(server_call(&cli->server, "DescribeFailoverGroup", request, &identities, &ignored) ==
                  OK &&
-             identities_follow(identities, group)) &&
+             identities_follow(cli, identities, group)) &&
            world_mono_ms(world_system()) < until_ms) {
         (void)poll(NULL, 0, POLL_MS);
     }

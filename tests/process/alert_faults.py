@@ -336,7 +336,7 @@ def a_failover_group_loses_its_majority(watch):
     with Cluster() as cluster:
         lost, heir, third = groups.EUROPE, groups.EAST, groups.WEST
         groups.create(cluster.start(), regions=(lost, heir, third), options=("--acks", "majority", "--automatic", "--prefer", heir))
-        groups.command(cluster, lost, "failover-group", "update", groups.GROUP, "--no-trust-restarts")
+        groups.distrust_restarts(cluster)
         watch.begin(cluster)
         cluster.kill(lost)
         watch.expect_among(f"GroupFailedOver {heir}")

@@ -51,6 +51,12 @@ def create(cluster: Cluster, name: str = GROUP, prefix: str = PREFIX, regions: S
     return wait_settled(cluster, regions[0], name)
 
 
+def distrust_restarts(cluster: Cluster, name: str = GROUP) -> None:
+    """Makes every restart of a member count as a restore."""
+    command(cluster, cluster.regions[0], "failover-group", "update", name, "--no-trust-restarts")
+    wait_settled(cluster, cluster.regions[0], name)
+
+
 def wait_identities(cluster: Cluster, region: str) -> None:
     """Waits until a region has its first copy of the identities, without which it cannot take over from a lost home."""
     eventually(lambda: cluster.metric(region, "redoubt_identity_copy_age_seconds") is not None, every=0.05, what=f"the identities in {region}")

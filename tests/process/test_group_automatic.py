@@ -195,6 +195,7 @@ def test_a_stuck_candidate_is_replaced():
 
 def test_a_restarted_primary_that_cannot_finish_is_replaced():
     with deployment() as cluster:
+        groups.distrust_restarts(cluster)
         cluster.pause(EUROPE)  # WEST alone cannot replace EAST during its restart
         cluster.stop(EAST)
         cluster.start(EAST).spoil(links(*both_ways((EAST, EUROPE)), cut=True))

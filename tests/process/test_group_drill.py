@@ -108,6 +108,7 @@ def test_a_member_that_stays_recovering_because_of_a_missing_key_is_not_ready():
     with Cluster() as cluster:
         cluster.start()
         groups.create(cluster, options=("--acks", "majority"))
+        groups.distrust_restarts(cluster)
         for region in (EAST, WEST):
             kms = cluster.client(region, service="kms")
             kms.create_alias(AliasName="alias/app", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
@@ -153,6 +154,7 @@ def test_lag_and_lost_members_are_never_ready():
     with Cluster(nodes=3) as cluster:
         cluster.start()
         groups.create(cluster, options=("--acks", "majority"))
+        groups.distrust_restarts(cluster)
         follower = cluster.followers(EAST)[0]
         await_problems(cluster, groups.GROUP, {}, follower)
         assert groups.run(cluster, EAST, "region", "pause", WEST).returncode == 0

@@ -290,7 +290,7 @@ def test_a_member_that_may_have_lost_a_write_is_no_majority(damage):
     """Only WEST and the primary have the write. Without the primary, the two others must not take over."""
     with deployment() as cluster:
         if damage == "distrust":
-            groups.command(cluster, EAST, "failover-group", "update", GROUP, "--no-trust-restarts")
+            groups.distrust_restarts(cluster)
         put_back = take_snapshot(cluster, WEST)
         write(cluster, EAST)
         time.sleep(4)  # EUROPE hears of a later state of WEST

@@ -70,6 +70,7 @@ def read(cluster, region):
 def test_moves_with_a_majority_lose_nothing():
     with Cluster() as cluster:
         groups.create(cluster.start(), options=MAJORITY)
+        groups.distrust_restarts(cluster)
         cluster.client(EAST).create_secret(Name="app/db", SecretString="first")
         moved = groups.switchover(cluster, WEST, at=EUROPE)
         assert (moved["method"], moved["is_moved"], moved["may_lose_changes"]) == ("switchover", True, False)
@@ -125,6 +126,7 @@ def test_one_of_two_members_goes_on_as_the_status_says():
 
 def test_the_status_names_a_secret_that_is_not_acknowledged(cluster):
     groups.create(cluster, "keyed", "keyed/", options=MAJORITY)
+    groups.distrust_restarts(cluster, "keyed")
     key = cluster.client(EAST, service="kms").create_key()["KeyMetadata"]["KeyId"]
     with pytest.raises(ClientError):
         cluster.client(EAST).create_secret(Name="keyed/db", SecretString="value", KmsKeyId=key)

@@ -110,7 +110,7 @@ void group_raise_log(struct group_work *work) {
     Redoubt__GroupLog *log = work->log;
 
     if (work->context->level >= LEVEL_OF_TRUSTED_RESTARTS && !group_log_has_level_12(log)) {
-        FIELD_SET(log, is_unchecked, true);
+        FIELD_SET(log, is_unchecked, !group_is_answered_by_all(log));
     }
     if (work->context->level < LEVEL_OF_MAJORITIES || group_log_has_majorities(log)) {
         return;

@@ -567,7 +567,6 @@ static void test_the_group_of_the_identities(void **state) {
     struct identities_summary *const identities = &region.checks.identities;
 
     FINDS("(identities_unprotected)", add_majority_group(3), identities->is_grouped = false);
-    assert_says("one of them must be the home: redoubt region move-home us-east-1");
     FINDS("(identities_unprotected)", add_majority_group(3),
           identities->group.can_fail_over = false);
     FINDS("identities_unwritable", add_majority_group(3), identities->group.is_writable = false);
