@@ -288,11 +288,14 @@ static enum errc await_first_copy(struct cli *cli, struct err *err) {
     }
 }
 
-static bool identities_follow(const struct cli *cli, const json_t *identities, const json_t *group) {
+static bool identities_follow(const struct cli *cli, const json_t *identities,
+                              const json_t *group) {
     const bool changes_members = arg_given(cli, "add-region") || arg_given(cli, "remove-region");
 
-    return member_bool(identities, "is_settled") && (member_bool(identities, "automatic") || !member_bool(group, "automatic")) &&
-           (!changes_members || json_array_size(member_get(identities, "members")) == json_array_size(member_get(group, "members")));
+    return member_bool(identities, "is_settled") &&
+           (member_bool(identities, "automatic") || !member_bool(group, "automatic")) &&
+           (!changes_members || json_array_size(member_get(identities, "members")) ==
+                                    json_array_size(member_get(group, "members")));
 }
 
 /* The identities follow a change of the group within a moment, if their home is a member. The wait

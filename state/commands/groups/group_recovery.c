@@ -71,7 +71,8 @@ void group_yield(struct group_work *work, const Redoubt__GroupPeer *peer) {
 
     if (work->context->level >= LEVEL_OF_TRUSTED_RESTARTS && log->heir == NULL &&
         log->cause == REDOUBT__GROUP_CAUSE__GROUP_CAUSE_RESTART &&
-        group_is_sought_by(work->group, work->context->region) && group_peer_is_voter(work->group, peer) && peer->failed == 0) {
+        group_is_sought_by(work->group, work->context->region) &&
+        group_peer_is_voter(work->group, peer) && peer->failed == 0) {
         text_set(&log->heir, peer->region);
     }
 }
