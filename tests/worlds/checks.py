@@ -58,8 +58,8 @@ def check_service(world, nodes):
 def check_other_services(world, node):
     client, began = world.client.but(via=node), world.nemesis.last_change
     if world.plan.mode == "automatic" and {"users", "roles"} & set(world.plan.workloads):
-        check_call(world, "identity-writes", max(began + WRITES_SECONDS, world.nemesis.last_cure + RETURN_SECONDS), client, "iam:TagUser", UserName="reader",
-                   **{"Tags.member.1.Key": "checked", "Tags.member.1.Value": token()})
+        check_call(world, "identity-writes", max(began + WRITES_SECONDS, world.nemesis.last_cure + RETURN_SECONDS), client, "iam:TagUser",
+                   UserName="reader", **{"Tags.member.1.Key": "checked", "Tags.member.1.Value": token()})
     has_failed = any(violation.check == "key-calls" for violation in world.violations)
     if world.plan.mode == "automatic" and {"shared_keys", "local_keys"} & set(world.plan.workloads) and not has_failed:
         check_call(world, "key-calls", began + RETURN_SECONDS, client, "kms:ListAliases")
