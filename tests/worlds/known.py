@@ -24,20 +24,20 @@ KNOWN = [
     Known("replaced-region", "Clients that sign for a region fail after that region has been replaced.",
           f"writes secret-kept key-calls {IDENTITIES}", "signing-region-removed", (90, 97)),
     Known("tokens", "A page token or a cursor works only in the member that issued it.",
-          "token", "other-member", (980, 45)),
+          "token", "other-member", (46, 16)),
     Known("not-current", "A member that is cut off does not tell balancers.",
-          "current", "", (64, 43)),
+          "current", "", (24, 14)),
     Known("key-calls", "KMS calls fail while the region for which they are signed is away.",
-          "key-calls", "signing-region-away", (69, 46)),
+          "key-calls", "signing-region-away", (46, 24)),
     Known("wrong-clock", "A member passes on the refusals of a signing region whose clock is wrong.",
-          "secret-kept identity-kept", "unanswered during-clock signing-region-away !local-key", (69, 46)),
+          "secret-kept identity-kept", "unanswered during-clock signing-region-away !local-key", (46, 69)),
 
     Known("local-key", "A key that only one region has keeps restarted members from recovering, which takes the group's majority away.",
-          "writes", "local-key !before-key", (244, 320)),
+          "writes", "local-key !before-key", (8, 244)),
     Known("local-key-secret", "A secret under such a key does not fail over, and keeps a new member out.",
-          "secret-kept replacement", "local-key keyed|during-destroy", (44, 79)),
+          "secret-kept replacement", "local-key keyed|during-destroy", (79, 44)),
     Known("lost-key", "A member that has gone back to before a key never gets that key again.",
-          "writes secret-kept replacement", "before-key keyed|impaired", (68, 26)),
+          "writes secret-kept replacement", "before-key keyed|impaired", (26, 21)),
 ]
 
 
