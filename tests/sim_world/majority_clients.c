@@ -340,7 +340,8 @@ void majority_rescue(struct sim_world *world) {
         const bool is_able = !member->is_joining && group_watch_has_recovered(region);
         has_blank = has_blank || (!member->is_joining && !has_copy(region));
         able += is_able ? 1 : 0;
-        if (has_copy(region) && (target == NULL || is_able || group_watch_has_failed(target))) {
+        if (has_copy(region) && (target == NULL || group_watch_has_failed(target) ||
+                                 (is_able && !group_watch_has_failed(region)))) {
             target = region;
         }
     }
