@@ -90,7 +90,7 @@ static bool is_empty(const struct field *field, const void *at) {
         return true;
     }
     if (field->kind == FIELD_BOOL) {
-        return !((const struct opt_bool *)at)->value;
+        return !((const struct opt_bool *)at)->value && (field->flags & F_KEEPS_FALSE) == 0;
     }
     return field->kind == FIELD_STR && **(const char *const *)at == '\0';
 }

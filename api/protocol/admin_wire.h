@@ -32,9 +32,9 @@ void admin_error_write(struct buf *out, enum errc code, const char *reason);
 /* Returns the error that another node has sent, and puts its reason into *err. */
 enum errc admin_error_read(int status, const struct buf *body, struct err *err);
 
-/* Appends the members of a request as JSON, without braces. Omits empty strings, false booleans and
- * members with one of the `hidden` flags. Returns the separator that a further member needs: "," if
- * anything was written, and otherwise "". */
+/* Appends the members of a request as JSON, without braces. Omits empty strings, false booleans
+ * without F_KEEPS_FALSE, and members with one of the `hidden` flags. Returns the separator that a
+ * further member needs: "," if anything was written, and otherwise "". */
 const char *admin_members_write(struct buf *out, const struct shape *shape, const void *in,
                                 unsigned hidden);
 

@@ -106,6 +106,8 @@ enum field_flags {
     F_IN_PATH = 32768,  /* a STR that the label {wire name} of the operation's route holds */
     F_IN_QUERY = 65536, /* a STR, INT or STRS that may be in the query instead of the body */
     F_ISO = 131072,     /* a TIME that goes out as an ISO 8601 string */
+    /* a BOOL of an administrative operation for which false differs from absent */
+    F_KEEPS_FALSE = 262144,
 };
 
 struct str_rule {

@@ -54,6 +54,16 @@ def test_an_update_keeps_the_options_that_it_does_not_name(cluster):
     command(cluster, EAST, "failover-group", "delete", "kept")
 
 
+def test_every_node_turns_an_option_off():
+    with Cluster(nodes=3) as cluster:
+        groups.create(cluster.start(), options=(*MAJORITY, "--automatic"))
+        follower = cluster.followers(EAST)[0]
+        for option in ("--no-automatic", "--no-trust-restarts"):
+            command(cluster, follower, "failover-group", "update", "apps", option)
+        group = groups.wait_settled(cluster, EAST)
+        assert (group["automatic"], group["trusts_restarts"]) == (False, False)
+
+
 def majority_row(cluster, region):
     """Returns the cells of the group's row in the table of majorities, after its name."""
     return re.split(r"  +", re.search(r"\n\nFAILOVER GROUP +ACKS.*\napps +(.*)", status(cluster, region).stdout)[1].strip())

@@ -21,7 +21,8 @@ enum {
 #define MEMBER_IN(X)                                                                               \
     IN_TEXT(X, add_region, F_NONE, LIMIT_REGION_NAME)                                              \
     IN_TEXT(X, remove_region, F_NONE, LIMIT_REGION_NAME)
-#define RESTARTS_IN(X) OP_PLAIN(X, BOOL, trusts_restarts, "trusts_restarts")
+#define RESTARTS_IN(X)                                                                             \
+    X(BOOL, trusts_restarts, "trusts_restarts", F_KEEPS_FALSE, 0, SHAPE_NO_MAX, NULL)
 #define CREATE_IN(X)                                                                               \
     IN_GROUP(X, F_REQ) NEW_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
 #define UPDATE_IN(X)                                                                               \

@@ -12,7 +12,7 @@ enum { GROUP_REGIONS_TEXT = LIMIT_GROUP_MEMBERS * (LIMIT_REGION_NAME + 1) };
  * "none" to empty the list. An option that is missing keeps its value. */
 #define GROUP_OPTIONS_IN(X)                                                                        \
     IN_TEXT(X, acks, F_NONE, 16)                                                                   \
-    OP_PLAIN(X, BOOL, automatic, "automatic")                                                      \
+    X(BOOL, automatic, "automatic", F_KEEPS_FALSE, 0, SHAPE_NO_MAX, NULL)                          \
     IN_TEXT(X, preferred, F_NONE, GROUP_REGIONS_TEXT) IN_TEXT(X, reads, F_NONE, 16)
 DECLARE_SHAPE_STRUCT(group_options_in, GROUP_OPTIONS_IN)
 
