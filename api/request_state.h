@@ -172,10 +172,10 @@ enum step_result request_unavailable(struct request *request);
 
 /* Waits for a read barrier, and continues in AWAIT_READ. */
 enum step_result request_ask_to_read(struct request *request);
-/* These two functions continue a read or a task that has succeeded. */
 /* Returns true while the request has to wait for the first contact with the peers
  * (request_regions.h). */
 bool request_waits_for_regions(const struct request *request);
+/* These two functions continue a read or a task that has succeeded. */
 enum step_result request_end_read(struct request *request);
 enum step_result request_end_task(struct request *request);
 

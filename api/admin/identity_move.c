@@ -411,8 +411,9 @@ static enum errc move_in_group(struct task *task) {
     return group_move_identities(task, &work->in_group, "dry-run", group_move_planned);
 }
 
-/* Returns true if the group moves the home. Only a working home can give the identities to a region
- * outside the group, which ends the group. If every member is lost, a forced move does that too. */
+/* Returns true if the move is a switchover or a failover of the group of the identities. A move to
+ * a region outside that group ends the group instead. Such a move is possible if the home answers,
+ * or by force if no member answers. */
 static bool is_move_in_group(const struct task *task) {
     const struct work *work = task->work;
     const struct directory_survey found = directory_survey_of(work->sites, work->n_sites);

@@ -21,9 +21,9 @@ enum command_type {
 #undef X
 };
 
-/* What apply may know besides the state and the command. No clock, no random, no configuration. */
 enum { SEQ_PLACE_BITS = 16 }; /* see apply_context.seq */
 
+/* What apply may know besides the state and the command. No clock, no random, no configuration. */
 struct apply_context {
     const char *region; /* the state's own, "" until RegionInit */
     unsigned level;     /* the region's, as the log had raised it: some changes hold from one on */

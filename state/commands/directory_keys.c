@@ -250,7 +250,8 @@ static void merge_one(struct records *records, const Redoubt__Deactivation *item
         return;
     }
     /* A home learns of its own deletion from another region only after it has been restored.
-     * In a group, the other members give that deletion back. */
+     * A home in a group keeps the deletion, because it recovers its lost changes from the other
+     * members. */
     if (is_home && !records->directory->is_grouped && has_new_deletion &&
         texts_are_equal(record->deleted_by, region)) {
         undo_deletion(record);

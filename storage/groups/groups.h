@@ -40,8 +40,8 @@ void group_change_release(Redoubt__GroupChange **change);
 
 /* Reads the groups of secrets. Sets *ret to NULL if this region is a member of none. */
 MUSTCHECK enum errc view_groups(const struct view *view, Redoubt__Groups **ret);
-/* Reads a list whose only item is the group of the identities, or NULL. That group has a row of its
- * own, so requests for secrets do not decode it. */
+/* Reads the group of the identities as a list with one item. *ret is NULL if this region is not a
+ * member. The group is stored apart from the others, so requests for secrets do not decode it. */
 MUSTCHECK enum errc view_identity_group(const struct view *view, Redoubt__Groups **ret);
 /* Reads both lists as one, which must not be stored. The caller frees it also after an error. */
 MUSTCHECK enum errc view_all_groups(const struct view *view, Redoubt__Groups **ret);

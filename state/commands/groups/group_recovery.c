@@ -46,8 +46,9 @@ void group_return(struct group_work *work) {
     group_restart(work, true);
 }
 
-/* The secret is from before the group, which has adopted it or its primary since. The group's
- * present primary feeds the replicas, so the links end without a notice. */
+/* This region was restored to a time before the secret belonged to the group. The group's primary
+ * now updates the secret's replicas, so this region drops its replication links without telling
+ * those replicas. */
 void group_suspect_secret(struct group_work *work, Redoubt__Secret *secret) {
     const char *account = work->group->config->account;
     struct view_links links = secret_links(work->txn, account, secret);
@@ -65,7 +66,8 @@ void group_suspect_secret(struct group_work *work, Redoubt__Secret *secret) {
 
 /* --- Candidates that cannot store what the others have --- */
 
-/* An heir has another cause, so two members never pass the candidacy back and forth. */
+/* Only a candidate whose cause is a restart yields. Its heir gets a different cause, so two members
+ * never pass the candidacy back and forth. */
 void group_yield(struct group_work *work, const Redoubt__GroupPeer *peer) {
     Redoubt__GroupLog *log = work->log;
 

@@ -12,9 +12,11 @@ bool group_moment_is_later(const Redoubt__GroupMoment *a, const Redoubt__GroupMo
  * member knows a later state of it, or is too old to say. `seen` is NULL in the second case. */
 void group_hear_seen(struct group_work *work, const Redoubt__GroupMoment *seen);
 
-/* Makes this region a returning voter. The work has just been given the group's history. */
+/* Makes this region a returning voter: a voter that has lost the group in a restore or a rebuild.
+ * `work` must have the group's history already. */
 void group_return(struct group_work *work);
-/* Makes one of the secrets that a returning voter has under the group's prefix suspect. */
+/* Marks a secret as suspect, so that the primary's state replaces it. A returning voter calls this
+ * function for each secret that it has under the group's prefix. */
 void group_suspect_secret(struct group_work *work, Redoubt__Secret *secret);
 
 /* Asks `peer` to take over, if this region is a candidate only because it has restarted. Call this

@@ -90,7 +90,8 @@ void identity_losses_end(struct identity_losses *losses, struct txn *txn) {
     texts_free(&losses->deleted, &losses->n_deleted);
 }
 
-/* LOST_CHANGES_CLEAR names the number of changes that the administrator has seen. */
+/* Clears the list of lost changes. The command is refused if the list has changed since `seen` was
+ * read, so that no loss is cleared unseen. */
 void lost_changes_apply(struct txn *txn, const struct apply_context *context,
                         const Redoubt__LostChanges *seen, Redoubt__Result *result) {
     AUTO(lost_changes_release) Redoubt__LostChanges *lost = NULL;

@@ -153,8 +153,9 @@ static bool compare_entry(void *arg, const char *name, const Redoubt__DirectoryE
     return true;
 }
 
-/* Adds a deletion for each stored entry that a whole transfer lacks. Empties the names of the rows
- * that change nothing, because rewriting them would empty the caches of all callers. */
+/* Turns a transfer of the whole directory into a list of changes. A stored entry that the transfer
+ * lacks gets a deletion. A row that equals the stored entry gets an empty name, so that the commit
+ * skips it. Rewriting such rows would invalidate the cached identities of all callers. */
 static void reduce_to_differences(struct group_work *work, struct staged *staged,
                                   bool is_from_primary) {
     Redoubt__IdentityLog *log = work->log->identities;
