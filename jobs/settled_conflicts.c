@@ -21,13 +21,27 @@ static bool lacks_version(const Redoubt__Secret *kept, const Redoubt__Secret *pr
     return false;
 }
 
+/* Returns true if an administrator has restored a value of `kept`. That administrator discards the
+ * conflict next, and the command would fail if it were gone. */
+static bool was_restored(const Redoubt__Secret *kept, const Redoubt__Secret *present) {
+    for (size_t i = 0; i < present->n_versions; i++) {
+        const Redoubt__Version *version = present->versions[i];
+
+        if (version_is_restored(version) && version_find(kept, version->id) == NULL &&
+            kept_value_is_in(version, kept)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool conflict_is_settled(const struct view *view, const Redoubt__Overwritten *conflict) {
     const Redoubt__Secret *kept = conflict->secret;
     AUTO(secret_release) Redoubt__Secret *present = NULL;
 
     if (conflict->is_deletion || view_secret(view, conflict->account, kept->name, &present) != OK ||
         present == NULL || present->group == NULL || present->group->is_suspect ||
-        lacks_version(kept, present)) {
+        lacks_version(kept, present) || was_restored(kept, present)) {
         return false;
     }
     return texts_are_equal(kept->policy, present->policy) &&

@@ -5,7 +5,8 @@
 #include "storage/view.h"
 
 /* Returns true if the secret has every value of the conflict, and the conflict has no policy,
- * deletion or later choice of AWSCURRENT that the secret lacks. A failed read returns false. */
+ * deletion or later choice of AWSCURRENT that the secret lacks. A conflict that has been restored
+ * stays until it is discarded. A failed read returns false. */
 bool conflict_is_settled(const struct view *view, const Redoubt__Overwritten *conflict);
 
 #endif

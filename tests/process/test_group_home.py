@@ -340,3 +340,10 @@ def test_a_conflict_that_lacks_no_value_clears_itself():
         cluster.client(WEST, retries=5).put_secret_value(**repeated)
         cluster.spoil({})
         eventually(lambda: conflicts() == {"app/other": 1}, what="only the conflict with a missing value")
+
+        # A script that restores a conflict discards it next, however much later.
+        [conflict] = groups.command(cluster, EAST, "failover-group", "conflicts")["conflicts"]
+        groups.command(cluster, EAST, "failover-group", "conflicts", "--restore", conflict["id"])
+        time.sleep(15)
+        assert conflicts() == {"app/other": 0}
+        groups.command(cluster, EAST, "failover-group", "conflicts", "--discard", conflict["id"])

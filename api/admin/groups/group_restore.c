@@ -133,6 +133,7 @@ static enum errc store_value(struct task *task) {
                          work->kept.name, suffix, &command);
 
     world_uuid(task->service->world, token);
+    token[UUID_VERSION_AT] = UUID_VERSION_RESTORED;
     code = ref != NULL && message != NULL ? op_seal_own(&context, ref, token, key_id, plain, &value)
                                           : ERR_NO_MEMORY;
     if (code != OK || present == NULL) {
