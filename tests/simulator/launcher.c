@@ -198,8 +198,10 @@ static int simulate(uint64_t seed, char *const *command) {
     (void)sigprocmask(SIG_BLOCK, &forks, NULL);
     prepare_machine();
     create_simulation(seed);
+    /* The machine's settings for TLS would change the trace of a seed, so OpenSSL's defaults apply.
+     */
     must(setenv("LD_PRELOAD", find_beside("libsimulator.so"), 1) == 0 &&
-             setenv("PYTHONHASHSEED", "0", 1) == 0,
+             setenv("PYTHONHASHSEED", "0", 1) == 0 && setenv("OPENSSL_CONF", "/dev/null", 1) == 0,
          "set the environment");
     network = start((char *[]){find_beside("simulated_network"), NULL});
     child = start(command);

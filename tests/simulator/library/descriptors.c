@@ -232,3 +232,12 @@ EXPORT int fdatasync(int fd) {
 EXPORT int sync_file_range(int fd, off64_t offset, off64_t len, unsigned flags) {
     return 0;
 }
+
+/* RocksDB reserves room beyond the end of its logs. In /dev/shm that would clear many megabytes. */
+EXPORT int fallocate64(int fd, int mode, off64_t offset, off64_t len) {
+    return mode == FALLOC_FL_KEEP_SIZE ? 0 : REAL(fallocate64)(fd, mode, offset, len);
+}
+
+EXPORT int fallocate(int fd, int mode, off_t offset, off_t len) {
+    return fallocate64(fd, mode, offset, len);
+}
