@@ -22,11 +22,13 @@ pytestmark = pytest.mark.simulated
 
 
 @contextlib.contextmanager
-def deployment(options=AUTOMATIC, regions=REGIONS, has_faults=True):
+def deployment(options=AUTOMATIC, regions=REGIONS, has_faults=True, backups=False):
     """A node that allows faults starts with all its links cut, so its first contact with the peers is not the usual one."""
     with Cluster(regions) as cluster:
         for config in map(cluster.config, cluster.nodes_of() if has_faults else ()):
             config.write_text(config.read_text().replace("[node]", "[node]\nfaults = true"))
+        for config in map(cluster.config, cluster.nodes_of() if backups else ()):
+            config.write_text(f"{config.read_text()}\n[backup]\ntarget = {cluster.folder}/backups\n")
         cluster.start()
         if has_faults:
             cluster.spoil({})
@@ -325,6 +327,35 @@ def test_a_primary_that_cannot_store_what_the_others_have_yields(options):
         assert eventually(lambda: groups.show(cluster, WEST)["primary"] != EAST, what="another primary")
         groups.wait_settled(cluster, WEST, without=[EAST])
         assert [cluster.client(region).get_secret_value(SecretId=NAME)["SecretString"] for region in (WEST, EUROPE)] == ["new", "new"]
+        write(cluster, WEST)
+
+
+@pytest.mark.parametrize(("order", "options"), [((EUROPE, WEST, EAST), AUTOMATIC), ((EAST, WEST, EUROPE), ())], ids=["automatic", "acks_1"])
+def test_the_newest_state_wins_when_all_regions_are_restored(order, options):
+    """The primary has the oldest backup, and EUROPE the newest."""
+    with deployment(None, has_faults=False, backups=True) as cluster:
+        create_group(cluster, options)
+        for region in REGIONS:
+            value = write(cluster, EAST)
+            iam(cluster, EAST).create_user(UserName=region)
+            settle(cluster, EAST)
+            groups.command(cluster, region, "backup", "create")
+            shutil.copytree(cluster.folder / "backups" / region, cluster.folder / "kept" / region)
+        for region in REGIONS:
+            cluster.kill(region)
+            shutil.rmtree(cluster.node_data(region) / "store")
+        shutil.rmtree(cluster.folder / "backups")
+        (cluster.folder / "kept").rename(cluster.folder / "backups")
+        for region in order:
+            groups.command(cluster, region, "backup", "restore")
+            cluster.start(region)
+            if region != order[-1]:
+                time.sleep(10)
+                assert status_of(cluster.client(region).put_secret_value, SecretId=NAME, SecretString="too early") == 503
+        settle(cluster, EAST)
+        assert {cluster.client(region).get_secret_value(SecretId=NAME)["SecretString"] for region in REGIONS} == {value}
+        expect_users(cluster, REGIONS)
+        assert groups.command(cluster, EAST, "failover-group", "conflicts")["conflicts"] == []
         write(cluster, WEST)
 
 
