@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures a failover group with `--acks majority --automatic` in three regions, beside `--acks 1` and an etcd of three members.
 
-    sudo bench/majority.py [--parts writes reads loss failures] [--stores majority one etcd] [--seed N]
+    sudo bench/majority.py [--parts writes reads loss failures identities restarts] [--stores majority one etcd] [--seed N]
 
 Each region is one node in a network namespace. Real packets between the namespaces are delayed and lost by bench/wan.c, for both products alike.
 All servers and clients share this machine's cores and disk. docs/performance.md has the figures.
@@ -14,6 +14,9 @@ failures  Every region gets up to 40 writes, 40 local reads and 10 linearizable 
           With --acks 1 only the first region dies. The time runs from the death until a write that began after the death is acknowledged. A call
           also counts as failed if it is still unanswered 3 s after that write. Before the dead region starts again, every acknowledged write is
           read back by its version in both living regions.
+identities  One client creates 25 users at the leader. Then each region is killed while it leads, and another region gets 40 writes and 40 new
+          users a second, until one of each is acknowledged.
+restarts  All regions are killed, and two of them start again, once for each pair. The time runs from their start to the first acknowledged write.
 
 REDOUBT_BINARY names another program than build/redoubt. The exit status is 1 if the majority group loses a write or fails a local read."""
 import argparse
@@ -32,7 +35,8 @@ from deployment import REGIONS, begin, title
 from host import report_steal
 from stretched import SITES, VALUE_BYTES, Store
 
-PARTS = "writes", "reads", "loss", "failures"
+PARTS = "writes", "reads", "loss", "failures", "identities", "restarts"
+NEED_MAJORITY = "loss", "identities", "restarts"  # these parts say nothing about a group whose writes do not wait for other regions
 STORES = {"majority": "--acks majority", "one": "--acks 1", "etcd": "etcd"}
 CLIENTS = 1, 16, 256, 1024
 SAMPLES = 25  # calls for each latency that is measured call by call
@@ -203,6 +207,60 @@ def measure_failures(store: Store, is_automatic: bool, rng: random.Random) -> Fi
     return figures
 
 
+async def await_success(call: Callable[[], Awaitable[Any]], since: float) -> float:
+    """Begins a call in each tick. Returns the seconds from `since` to the end of the first call that succeeds."""
+    ends = []
+
+    async def attempt() -> None:
+        if await call():
+            ends.append(time.monotonic() - since)
+    tasks = []
+    while not ends and time.monotonic() < since + OUTAGE_SECONDS_MAX:
+        tasks.append(asyncio.create_task(attempt()))
+        await asyncio.sleep(TICK_SECONDS)
+    return min(ends, default=float("inf"))
+
+
+def spread(name: str, times: Sequence[float]) -> Figures:
+    print(f"{name}: {', '.join(f'{seconds:.2f}' for seconds in times)} s", flush=True)
+    return {f"{name} min": min(times), f"{name} max": max(times)}
+
+
+def measure_identities(store: Store) -> Figures:
+    async def outages(site: int, died: float) -> tuple[float, float]:
+        return await asyncio.gather(await_success(lambda: store.write(site, 0, "0"), died), await_success(lambda: store.add_user(site), died))
+    store.lead_identities(0)
+    figures = {"user p50": statistics.median(latencies(lambda _: store.add_user(0)))}
+    rounds = []
+    for victim in SITES:
+        store.lead(victim)
+        store.lead_identities(victim)
+        died = time.monotonic()
+        store.kill(victim)
+        rounds.append(asyncio.run(outages((victim + 1) % len(SITES), died)))
+        store.start(victim)
+    store.lead(0)
+    return figures | spread("next write", [write for write, _ in rounds]) | spread("next user", [user for _, user in rounds])
+
+
+def measure_restarts(store: Store) -> Figures:
+    async def come_back(sites: list[int]) -> float:
+        began = time.monotonic()
+        starts = asyncio.gather(*(asyncio.to_thread(store.start, site) for site in sites))
+        seconds = await await_success(lambda: store.write(sites[0], 0, "0"), began)
+        await starts
+        return seconds
+    times = []
+    for absent in SITES:
+        store.lead(0)
+        for site in SITES:
+            store.kill(site)
+        times.append(asyncio.run(come_back([site for site in SITES if site != absent])))
+        store.start(absent)
+    store.lead(0)
+    return spread("power cut", times)
+
+
 def measure(store: Store, kind: str, part: str, options: argparse.Namespace) -> Figures:
     rng = random.Random(options.seed)
     title(f"{STORES[kind]}: {part}")
@@ -211,6 +269,8 @@ def measure(store: Store, kind: str, part: str, options: argparse.Namespace) -> 
             return measure_writes(store, options, rng)
         if part == "reads":
             return measure_reads(store, kind != "one")
+        if part in ("identities", "restarts"):
+            return measure_identities(store) if part == "identities" else measure_restarts(store)
         return measure_loss(store, options) if part == "loss" else measure_failures(store, kind != "one", rng)
 
 
@@ -225,6 +285,10 @@ def rows(round_trip_ms: float, loss: float) -> list[tuple[str, str, str, str]]:
         ("from the primary's death to the next write, `kill -9`", "{kill min:.2f} to {kill max:.2f} s", "10 s", "3 s"),
         ("the same, black hole", "{black hole min:.2f} to {black hole max:.2f} s", "10 s", "3 s"),
         ("from a member's death to the next write, black hole", "{member max:.2f} s", "10 s", "3 s"),
+        ("two of three regions return from a power cut: the next write", "{power cut min:.2f} to {power cut max:.2f} s", "5 s", ""),
+        ("a new user at the home: p50", "{user p50:.1f} ms", *latency),
+        ("from the home's death to the next new user", "{next user min:.2f} to {next user max:.2f} s", "as the next row", ""),
+        ("from the same death to the next write", "{next write min:.2f} to {next write max:.2f} s", "10 s", "3 s"),
         ("failed local reads in living regions", "{read failures:.0f} of {read calls:.0f}", "0", ""),
         ("failed linearizable reads in living regions", "{linearizable failures:.0f} of {linearizable calls:.0f}", "", ""),
         ("failed writes in living regions, without retries", "{write failures:.0f} of {write calls:.0f}", "", ""),
@@ -267,7 +331,7 @@ def print_table(results: dict[str, Figures], round_trip_ms: float, loss: float) 
 def measure_all(stores: Sequence[tuple[str, Store]], options: argparse.Namespace, results: dict[str, Figures]) -> None:
     for part in options.parts:
         for kind, store in stores:
-            if kind in results and (kind, part) != ("one", "loss"):  # its writes do not wait for the link
+            if kind in results and (kind != "one" or part not in NEED_MAJORITY):
                 results[kind] |= measure(store, kind, part, options)
 
 

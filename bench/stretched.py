@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import botocore.auth
@@ -85,8 +85,8 @@ def wide_area_network(round_trip_ms: float, seed: int, congestion: str) -> Itera
             yield Wan(network, forwarder, congestion)
 
 
-async def post(address: tuple[str, int], path: str, body: bytes, headers: dict[str, str]) -> Any:
-    """Sends one request on a connection of its own, and never repeats it. Returns the JSON of a successful response, and otherwise None."""
+async def post(address: tuple[str, int], path: str, body: bytes, headers: dict[str, str], parse: Callable[[bytes], Any] = json.loads) -> Any:
+    """Sends one request on a connection of its own, and never repeats it. Returns the parsed body of a successful response, and otherwise None."""
     fields = {**headers, "Host": f"{address[0]}:{address[1]}", "Content-Length": str(len(body)), "Connection": "close"}
     head = f"POST {path} HTTP/1.0\r\n" + "".join(f"{name}: {value}\r\n" for name, value in fields.items()) + "\r\n"
     try:
@@ -95,7 +95,7 @@ async def post(address: tuple[str, int], path: str, body: bytes, headers: dict[s
             with contextlib.closing(writer):
                 writer.write(head.encode() + body)
                 response = await reader.read()
-        return json.loads(response.partition(b"\r\n\r\n")[2]) if response[9:12] == b"200" else None
+        return parse(response.partition(b"\r\n\r\n")[2]) if response[9:12] == b"200" else None
     except (OSError, ValueError):
         return None
 
@@ -137,9 +137,16 @@ class Store:
         """Returns None if the read fails."""
         raise NotImplementedError
 
+    async def add_user(self, site: int) -> Any:
+        """Creates a user with a new name. Returns None if that fails."""
+        raise NotImplementedError
+
     def lead(self, site: int) -> None:
         """Makes the site the primary or leader, and waits until the other sites have caught up."""
         raise NotImplementedError
+
+    def lead_identities(self, site: int) -> None:
+        """Makes the site the one in which users change, if the product has a separate leader for them."""
 
     def kill(self, site: int) -> None:
         raise NotImplementedError
@@ -168,12 +175,19 @@ class Group(Store):
     def load_environment(self, site: int) -> dict[str, str]:
         return {"AWS_ACCESS_KEY_ID": self.cluster.access_key, "AWS_SECRET_ACCESS_KEY": self.cluster.secret_key, "AWS_DEFAULT_REGION": REGIONS[site]}
 
+    def sign(self, site: int, service: str, body: bytes, headers: dict[str, str]) -> dict[str, str]:
+        request = botocore.awsrequest.AWSRequest("POST", self.cluster.endpoint(REGIONS[site]) + "/", data=body, headers=headers)
+        botocore.auth.SigV4Auth(self.credentials, service, REGIONS[site]).add_auth(request)
+        return dict(request.headers)
+
     async def call(self, site: int, operation: str, members: dict[str, str], headers: dict[str, str]) -> Any:
         body = json.dumps(members).encode()
-        request = botocore.awsrequest.AWSRequest("POST", self.cluster.endpoint(REGIONS[site]) + "/", data=body, headers={
-            "X-Amz-Target": f"secretsmanager.{operation}", "Content-Type": "application/x-amz-json-1.1", **headers})
-        botocore.auth.SigV4Auth(self.credentials, "secretsmanager", REGIONS[site]).add_auth(request)
-        return await post(self.address(site), "/", body, dict(request.headers))
+        headers = {"X-Amz-Target": f"secretsmanager.{operation}", "Content-Type": "application/x-amz-json-1.1", **headers}
+        return await post(self.address(site), "/", body, self.sign(site, "secretsmanager", body, headers))
+
+    async def add_user(self, site: int) -> Any:
+        body = f"Action=CreateUser&Version=2010-05-08&UserName={uuid.uuid4()}".encode()
+        return await post(self.address(site), "/", body, self.sign(site, "iam", body, {"Content-Type": "application/x-www-form-urlencoded"}), bytes)
 
     async def write(self, site: int, number: int, value: str) -> Any:
         members = {"SecretId": self.key(number), "SecretString": value, "ClientRequestToken": str(uuid.uuid4())}
@@ -190,6 +204,11 @@ class Group(Store):
         if groups.states(self.cluster, REGIONS[site], self.folder)[REGIONS[site]] != "primary":
             assert groups.switchover(self.cluster, REGIONS[site], self.folder)["is_moved"]
             groups.wait_settled(self.cluster, REGIONS[site], self.folder)
+
+    def lead_identities(self, site: int) -> None:
+        if groups.wait_settled(self.cluster, REGIONS[site], "@identities")["primary"] != REGIONS[site]:
+            groups.command(self.cluster, REGIONS[site], "region", "move-home", REGIONS[site])
+            groups.wait_settled(self.cluster, REGIONS[site], "@identities")
 
     def kill(self, site: int) -> None:
         self.cluster.kill(REGIONS[site])
@@ -239,6 +258,9 @@ class Etcd(Store):
     async def read(self, site: int, number: int, is_linearizable: bool = False, version: Any = None) -> str | None:
         response = await self.call(site, "kv/range", {"key": encode(self.key(number)), "serializable": not is_linearizable, "revision": version or 0})
         return base64.b64decode(response["kvs"][0]["value"]).decode() if response and "kvs" in response else None
+
+    async def add_user(self, site: int) -> Any:
+        return await self.call(site, "auth/user/add", {"name": str(uuid.uuid4()), "options": {"no_password": True}})
 
     def lead(self, site: int) -> None:
         def leads() -> bool:

@@ -12,7 +12,7 @@ import groups
 from cluster import BINARY, LEVEL, Cluster, eventually
 from groups import EAST, EUROPE, WEST
 from identity_load import IdentityLoad
-from releases import RELEASES, release_binary
+from releases import RELEASES, UNNUMBERED, release_binary
 from runbook import REGION, SEED, Load, assert_same_on, members, region, status, wait_voter
 
 NEXT, AFTER_NEXT = (str(pathlib.Path(BINARY).parent / "tests" / "process" / f"redoubt_ahead_{n}") for n in (1, 2))
@@ -89,16 +89,16 @@ def test_from_a_former_release(release):
         print(f"{len(load.times)} writes, {load.reads} reads, {load.failures} tried again")
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", pytest.param(UNNUMBERED, marks=pytest.mark.tier_all)])
 def test_identities_survive_an_upgrade_and_then_their_home(release):
-    """Release 0.2.0 has no groups. With 0.3.0 the group exists, and the home has moved, before the upgrade."""
+    """Release 0.2.0 has no groups. With the later ones the group exists, and the home has moved, before the upgrade."""
     def create_group():
         groups.create(cluster, options=("--acks", "majority", "--automatic"))
     with Cluster() as cluster:
         cluster.binaries = dict.fromkeys(cluster.regions, release_binary(release))
         cluster.start()
         home = EAST
-        if release == "0.3.0":
+        if release != "0.2.0":
             create_group()
             home = groups.command(cluster, EAST, "region", "move-home", WEST)["home"]
         load = IdentityLoad(cluster, SEED)
