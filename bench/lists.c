@@ -346,6 +346,7 @@ static void middle_of(const struct store *store, const struct shape *shape, enum
     *ret = (struct list_position){.is_set = true};
     switch (order) {
     case LIST_BY_CREATED:
+        ret->when = START_MS + (int64_t)store->n / 2;
         ret->seq = (store->n / 2) << 9;
         break;
     case LIST_BY_CHANGED:

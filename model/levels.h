@@ -62,6 +62,8 @@ enum {
 enum {
     /* The identities are a built-in failover group. */
     LEVEL_OF_IDENTITY_GROUP = 12,
+    /* A region that has left a failover group stays a signing region of it. */
+    LEVEL_OF_KEPT_NAMES = 12,
     /* Members of a failover group keep copies of each other's key policies. */
     LEVEL_OF_KEY_COPIES = 12,
     /* A trust anchor stores its notification settings. */
@@ -70,6 +72,8 @@ enum {
     LEVEL_OF_PLAIN_PROMOTIONS = 12,
     /* The id of a recorded use can also be the directory name of a role. */
     LEVEL_OF_ROLE_USES = 12,
+    /* Every member of a failover group continues a list or a watch that another one has begun. */
+    LEVEL_OF_SHARED_TOKENS = 12,
     /* A failover group tells a restart from a restore, and takes back a voter that has lost it. */
     LEVEL_OF_TRUSTED_RESTARTS = 12,
 };

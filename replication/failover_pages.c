@@ -21,7 +21,7 @@ struct walk {
     struct failover_page *page;
     /* The position of the last secret that was scanned. */
     char account[LIMIT_ACCOUNT + 1];
-    uint64_t seq;
+    struct list_position at;
     unsigned looked_at;
     uint64_t effort; /* how much more scanning view_list may do for this page */
     bool is_full;
@@ -147,7 +147,9 @@ static bool look_at(void *arg, const Redoubt__Secret *secret, const char *primar
     /* A secret's rows are never split across pages, so reserve room for the next secret's rows. */
     const size_t next_rows = walk->list == FAILOVER_STALE ? SUCCESSORS_MAX : 1;
 
-    walk->seq = secret->created_seq;
+    walk->at.when = secret->created_ms;
+    walk->at.seq = secret->created_seq;
+    walk->at.rank = list_rank_of(secret);
     walk->looked_at++;
     if (is_listed(walk->list, walk->region, secret)) {
         walk->code = add_rows(walk, secret);
@@ -246,18 +248,39 @@ static bool look_at_account(void *arg, const char *account) {
     enum errc code;
 
     if (strcmp(walk->account, account) == 0) { /* the previous page ended in this account */
+        cursor.at = walk->at;
         cursor.at.is_set = true;
-        cursor.at.seq = walk->seq;
     }
     (void)snprintf(walk->account, sizeof(walk->account), "%s", account);
     code = view_list(walk->view, account, &query, &cursor, look_at, walk);
     walk->code = walk->code == OK ? code : walk->code;
     walk->effort = cursor.effort;
     if (cursor.has_more && !walk->is_full) { /* the budget ran out before the page was full */
-        walk->seq = cursor.at.seq;
+        walk->at = cursor.at;
         walk->is_full = true;
     }
     return walk->code == OK && !walk->is_full;
+}
+
+/* A cursor is "ACCOUNT:SEQ/TIME/RANK". Release 0.3.0 ends it before the first slash. */
+static enum errc read_place(struct walk *walk, const char *text) {
+    const size_t len = strcspn(text, "/");
+    char start[FAILOVER_PLACE_TEXT + 1];
+    char *rest = NULL;
+
+    (void)snprintf(start, sizeof(start), "%.*s", (int)len, text);
+    if (len > FAILOVER_PLACE_TEXT || !failover_place_read(start, walk->account, &walk->at.seq)) {
+        return ERR_MALFORMED;
+    }
+    if (text[len] == '\0') {
+        return view_list_date_position(walk->view, walk->account, &walk->at);
+    }
+    walk->at.when = (int64_t)strtoull(text + len + 1, &rest, 16);
+    if (*rest != '/') {
+        return ERR_MALFORMED;
+    }
+    walk->at.rank = strtoull(rest + 1, &rest, 16);
+    return *rest == '\0' ? OK : ERR_MALFORMED;
 }
 
 enum errc failover_page_load(const struct view *view, enum failover_list list, const char *region,
@@ -273,8 +296,8 @@ enum errc failover_page_load(const struct view *view, enum failover_list list, c
 
     ret->n = 0;
     ret->next[0] = '\0';
-    if (after[0] != '\0' && !failover_place_read(after, walk.account, &walk.seq)) {
-        return ERR_MALFORMED;
+    if (after[0] != '\0' && (code = read_place(&walk, after)) != OK) {
+        return code;
     }
     /* Finish the account in which the previous page ended, even if it has been deleted since. */
     (void)snprintf(first, sizeof(first), "%s", walk.account);
@@ -283,7 +306,8 @@ enum errc failover_page_load(const struct view *view, enum failover_list list, c
     }
     code = walk.code == OK ? code : walk.code;
     if (code == OK && walk.is_full) {
-        (void)snprintf(ret->next, sizeof(ret->next), "%s:%" PRIu64, walk.account, walk.seq);
+        (void)snprintf(ret->next, sizeof(ret->next), "%s:%" PRIu64 "/%" PRIx64 "/%" PRIx64,
+                       walk.account, walk.at.seq, (uint64_t)walk.at.when, walk.at.rank);
     }
     return code;
 }

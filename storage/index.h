@@ -14,7 +14,7 @@ struct txn;
 
 /* Of the rows and of what they are made from: keys, values, due times. Any change of one of them is
  * a new number. */
-enum { INDEX_FORMAT = 3 };
+enum { INDEX_FORMAT = 4 };
 
 /* Part of opening, the last: the index is there and of this format afterwards. Calls `on_build`
  * (may be NULL) before it begins to build one. */

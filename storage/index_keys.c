@@ -51,8 +51,8 @@ bool index_key_count(struct key *out, const char *account) {
     return index_key_prefix(out, INDEX_SPACE_COUNT, account);
 }
 
-bool index_key_seq(struct key *out, enum index_space space, const char *account, uint64_t seq) {
-    if (!index_key_prefix(out, space, account)) {
+bool index_key_seq(struct key *out, const char *account, uint64_t seq) {
+    if (!index_key_prefix(out, INDEX_SPACE_SECRET, account)) {
         return false;
     }
     add_seq(out, seq);
@@ -73,13 +73,20 @@ bool index_key_name(struct key *out, const char *account, const char *name) {
     return name[0] != '\0' && index_key_name_prefix(out, account, name);
 }
 
+bool index_key_foreign(struct key *out, const char *account, const char *name) {
+    const bool is_valid = index_key_name_prefix(out, account, name);
+
+    out->data[0] = INDEX_SPACE_FOREIGN;
+    return is_valid;
+}
+
 bool index_key_when(struct key *out, enum index_space space, const char *account, int64_t when,
-                    uint64_t seq) {
+                    uint64_t tie) {
     if (!index_key_prefix(out, space, account)) {
         return false;
     }
-    add_time(out, ~when);
-    add_seq(out, ~seq);
+    add_time(out, space == INDEX_SPACE_CREATED ? when : ~when);
+    add_seq(out, space == INDEX_SPACE_CREATED ? tie : ~tie);
     return true;
 }
 
@@ -110,12 +117,14 @@ bool index_parse_count(const uint8_t *data, size_t len, char account[LIMIT_ACCOU
     return true;
 }
 
-bool index_parse_when(const uint8_t *data, size_t len, int64_t *ret_when, uint64_t *ret_seq) {
-    if (len != 1 + LIMIT_ACCOUNT + 2 * sizeof(*ret_seq)) {
+bool index_parse_when(const uint8_t *data, size_t len, int64_t *ret_when, uint64_t *ret_tie) {
+    if (len != 1 + LIMIT_ACCOUNT + 2 * sizeof(*ret_tie)) {
         return false;
     }
-    *ret_when = ~(int64_t)(get_be64(data + 1 + LIMIT_ACCOUNT) ^ 1ULL << 63);
-    *ret_seq = ~get_be64(data + 1 + LIMIT_ACCOUNT + sizeof(*ret_seq));
+    const uint64_t complement = data[0] == INDEX_SPACE_CREATED ? 0 : UINT64_MAX;
+
+    *ret_when = (int64_t)(get_be64(data + 1 + LIMIT_ACCOUNT) ^ 1ULL << 63 ^ complement);
+    *ret_tie = get_be64(data + 1 + LIMIT_ACCOUNT + sizeof(*ret_tie)) ^ complement;
     return true;
 }
 

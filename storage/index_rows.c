@@ -3,12 +3,19 @@
 #include "base/bytes.h"
 #include "crypto/digest.h"
 #include "storage/rotation.h"
+#include "storage/view.h"
 
 #include <string.h>
 
 enum { FLAG_LINKS = 1, FLAG_SCHEDULED = 2, FLAG_DESCRIBED = 4 };
 enum { SUMMARY_FLAGS = 8, SUMMARY_TEXTS = 9 };
-enum { SECRET_DUE = 17, SECRET_DIGEST = INDEX_SECRET_HEAD - INDEX_DIGEST };
+enum { SECRET_LINKS = 1, SECRET_FOREIGN = 2 };
+enum {
+    SECRET_CREATED = 17,
+    SECRET_RANK = 25,
+    SECRET_DUE = 33,
+    SECRET_DIGEST = INDEX_SECRET_HEAD - INDEX_DIGEST
+};
 static const int64_t VERSION_KEPT_MS = 24LL * 60 * 60 * 1000;
 
 /* When the oldest version without a label may go; false: none may. */
@@ -59,6 +66,27 @@ void index_summary_encode(const Redoubt__Secret *secret, bool has_links, struct 
     }
 }
 
+/* The first stamp keeps the order in which secrets were created within one millisecond. The hash
+ * makes the rank unique, because some secrets lack that stamp, and a failover can repeat it. The
+ * server chooses the suffix at random, so a caller cannot aim at a collision. */
+uint64_t list_rank_of(const Redoubt__Secret *secret) {
+    enum { HASH_BITS = 30, STAMP_BITS = 32 };
+    const uint64_t is_grouped = 1ULL << 63, has_stamp = 1ULL << (STAMP_BITS + HASH_BITS);
+    const char *suffix = secret->suffix != NULL ? secret->suffix : "";
+
+    if (secret->group == NULL) {
+        return 0;
+    }
+    const uint64_t of_name = fnv1a(FNV1A_START, secret->name, strlen(secret->name));
+    const uint64_t hash = fnv1a(of_name, suffix, strlen(suffix));
+
+    if (!secret->group->has_first_stamp) {
+        return is_grouped | hash % has_stamp;
+    }
+    return is_grouped | has_stamp | (uint64_t)(uint32_t)secret->group->first_stamp << HASH_BITS |
+           hash % (1U << HASH_BITS);
+}
+
 void index_secret_of(const Redoubt__Secret *secret, bool has_links, const struct buf *summary,
                      struct index_secret *ret) {
     uint8_t digest[DIGEST_SIZE];
@@ -66,6 +94,10 @@ void index_secret_of(const Redoubt__Secret *secret, bool has_links, const struct
 
     CHECK(len <= LIMIT_NAME);
     ret->has_links = has_links;
+    ret->is_foreign =
+        secret->group == NULL && (secret->replica_of != NULL || secret->account_origin != NULL);
+    ret->created_ms = secret->has_created_ms ? secret->created_ms : 0;
+    ret->rank = list_rank_of(secret);
     ret->changed_ms = secret->has_changed_ms ? secret->changed_ms : 0;
     ret->accessed_day = secret->has_last_accessed_day ? secret->last_accessed_day : INDEX_NEVER;
     for (size_t kind = DUE_PURGE; kind < DUE_KINDS; kind++) {
@@ -81,7 +113,10 @@ size_t index_secret_encode(const struct index_secret *secret,
                            uint8_t out[INDEX_SECRET_HEAD + LIMIT_NAME]) {
     size_t len = strlen(secret->name);
 
-    out[0] = secret->has_links ? 1 : 0;
+    out[0] = (uint8_t)((secret->has_links ? SECRET_LINKS : 0) |
+                       (secret->is_foreign ? SECRET_FOREIGN : 0));
+    put_le64(out + SECRET_CREATED, (uint64_t)secret->created_ms);
+    put_le64(out + SECRET_RANK, secret->rank);
     put_le64(out + 1, (uint64_t)secret->changed_ms);
     put_le64(out + 9, (uint64_t)secret->accessed_day);
     for (size_t kind = DUE_PURGE; kind < DUE_KINDS; kind++) {
@@ -96,7 +131,10 @@ bool index_secret_decode(const uint8_t *row, size_t len, struct index_secret *re
     if (len <= INDEX_SECRET_HEAD || len > INDEX_SECRET_HEAD + LIMIT_NAME) {
         return false;
     }
-    ret->has_links = row[0] != 0;
+    ret->has_links = (row[0] & SECRET_LINKS) != 0;
+    ret->is_foreign = (row[0] & SECRET_FOREIGN) != 0;
+    ret->created_ms = (int64_t)get_le64(row + SECRET_CREATED);
+    ret->rank = get_le64(row + SECRET_RANK);
     ret->changed_ms = (int64_t)get_le64(row + 1);
     ret->accessed_day = (int64_t)get_le64(row + 9);
     for (size_t kind = DUE_PURGE; kind < DUE_KINDS; kind++) {

@@ -11,13 +11,17 @@
 #include "storage/record.pb-c.h"
 
 #define INDEX_NEVER INT64_MIN
-enum { INDEX_DIGEST = 16, INDEX_SECRET_HEAD = 1 + 8 * (2 + DUE_KINDS - DUE_PURGE) + INDEX_DIGEST };
+enum { INDEX_DIGEST = 16, INDEX_SECRET_HEAD = 1 + 8 * (4 + DUE_KINDS - DUE_PURGE) + INDEX_DIGEST };
 
 /* The row of a secret: what a change must know of the state before it. On disk:
  *
- *   0 u8 has links   1 i64 changed   9 i64 day   17 i64 each kind of due   41 digest   57 name */
+ *   0 u8 flags (1 it has links, 2 it is foreign)   1 i64 changed   9 i64 day   17 i64 created
+ *   25 u64 rank   33 i64 each kind of due   57 digest   73 name */
 struct index_secret {
     bool has_links;
+    bool is_foreign; /* a replica or a copy that belongs to no failover group */
+    int64_t created_ms;
+    uint64_t rank;
     int64_t changed_ms;
     int64_t accessed_day;         /* INDEX_NEVER */
     int64_t due_ms[DUE_KINDS];    /* by enum due_kind; INDEX_NEVER */
@@ -50,5 +54,12 @@ struct index_summary {
 /* `here`: this region, which is the primary region of a secret that has replicas; may be NULL. */
 MUSTCHECK bool index_summary_decode(const uint8_t *summary, size_t len, const char *here,
                                     struct index_summary *ret);
+
+/* Returns the time by which the rows of `space` are ordered. */
+static inline int64_t index_when_of(enum index_space space, const struct index_secret *secret) {
+    return space == INDEX_SPACE_CREATED   ? secret->created_ms
+           : space == INDEX_SPACE_CHANGED ? secret->changed_ms
+                                          : secret->accessed_day;
+}
 
 #endif

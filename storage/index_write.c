@@ -31,7 +31,7 @@ enum errc index_find(const struct view *view, const char *account, uint64_t seq,
     struct key key;
     enum errc code;
 
-    CHECK(index_key_seq(&key, INDEX_SPACE_SECRET, account, seq));
+    CHECK(index_key_seq(&key, account, seq));
     code = view_hold(view, FAMILY_INDEX, &key, &held);
     *ret_found = held.data != NULL;
     if (code == OK && held.data != NULL && !index_secret_decode(held.data, held.len, ret)) {
@@ -73,8 +73,10 @@ struct move {
     bool is_same;              /* as it was */
 };
 
-static int64_t when_of(enum index_space space, const struct index_secret *secret) {
-    return space == INDEX_SPACE_CHANGED ? secret->changed_ms : secret->accessed_day;
+static void key_in_order(const struct move *move, enum index_space space,
+                         const struct index_secret *secret, struct key *ret) {
+    CHECK(index_key_when(ret, space, move->account, index_when_of(space, secret),
+                         index_tie(secret->rank, move->seq)));
 }
 
 /* The row of an order by time. It is deleted before it is put again, at its old place too: only so
@@ -84,15 +86,16 @@ static void move_when(const struct move *move, enum index_space space) {
     const struct index_secret *to = move->to;
     struct key key;
 
-    if (move->is_same && when_of(space, from) == when_of(space, to)) {
+    if (move->is_same && from->rank == to->rank &&
+        index_when_of(space, from) == index_when_of(space, to)) {
         return;
     }
     if (from != NULL) {
-        CHECK(index_key_when(&key, space, move->account, when_of(space, from), move->seq));
+        key_in_order(move, space, from, &key);
         drop(move->sink, &key, CHANGE_DELETE_SINGLE);
     }
     if (to != NULL) {
-        CHECK(index_key_when(&key, space, move->account, when_of(space, to), move->seq));
+        key_in_order(move, space, to, &key);
         index_put(move->sink, &key, move->summary->data, move->summary->len);
     }
 }
@@ -126,6 +129,19 @@ static void move_summary(const struct move *move, const struct key *key) {
     }
 }
 
+static void move_foreign(const struct move *move, const char *name) {
+    const bool was_foreign = move->from != NULL && move->from->is_foreign;
+    const bool is_foreign = move->to != NULL && move->to->is_foreign;
+    struct key key;
+
+    CHECK(index_key_foreign(&key, move->account, name));
+    if (is_foreign && !was_foreign) {
+        index_put(move->sink, &key, "", 0);
+    } else if (was_foreign && !is_foreign) {
+        drop(move->sink, &key, CHANGE_DELETE);
+    }
+}
+
 static void move_rows(struct move *move) {
     const char *name = move->to != NULL ? move->to->name : move->from->name;
     uint8_t row[INDEX_SECRET_HEAD + LIMIT_NAME];
@@ -133,16 +149,16 @@ static void move_rows(struct move *move) {
 
     move->is_same = move->from != NULL && move->to != NULL &&
                     digest_equal(move->from->digest, move->to->digest, INDEX_DIGEST);
+    move_when(move, INDEX_SPACE_CREATED);
     move_when(move, INDEX_SPACE_CHANGED);
     move_when(move, INDEX_SPACE_ACCESSED);
     for (enum due_kind kind = DUE_PURGE; kind < DUE_KINDS; kind++) {
         move_due(move, kind);
     }
-    CHECK(index_key_seq(&key, INDEX_SPACE_CREATED, move->account, move->seq));
-    move_summary(move, &key);
+    move_foreign(move, name);
     CHECK(index_key_name(&key, move->account, name));
     move_summary(move, &key);
-    CHECK(index_key_seq(&key, INDEX_SPACE_SECRET, move->account, move->seq));
+    CHECK(index_key_seq(&key, move->account, move->seq));
     if (move->to != NULL) {
         index_put(move->sink, &key, row, index_secret_encode(move->to, row));
     } else {

@@ -112,6 +112,30 @@ void recent_note_put(struct txn *txn, const char *account, const Redoubt__Secret
     redoubt__secret__free_unpacked(former, NULL);
 }
 
+static uint64_t value_mark_of(const Redoubt__Secret *secret) {
+    const Redoubt__Version *current = current_version(secret);
+
+    if (secret->has_deletion_ms || current == NULL) {
+        return secret->has_deletion_ms ? 1 : 0;
+    }
+    return fnv1a(FNV1A_START, current->id, strlen(current->id));
+}
+
+/* A primary of an earlier release changes the secret without updating its mark. */
+static bool is_mark_current(const Redoubt__Secret *secret) {
+    return secret->group->has_value_stamp && secret->group->value_mark == value_mark_of(secret);
+}
+
+void recent_mark_value(Redoubt__Secret *secret) {
+    Redoubt__Grouped *grouped = secret->group;
+
+    if (!is_mark_current(secret)) {
+        grouped->has_value_mark = grouped->has_value_stamp = true;
+        grouped->value_mark = value_mark_of(secret);
+        grouped->value_stamp = grouped->stamp;
+    }
+}
+
 bool recent_end_entry(struct txn *txn, uint64_t index) {
     struct buf *row = &txn->recent;
     const bool has_changes = row->len > 0 || row->failed;
@@ -130,6 +154,17 @@ bool recent_end_entry(struct txn *txn, uint64_t index) {
 }
 
 /* --- reading --- */
+
+/* A version gets a new stamp when it surfaces after a failover, and the mark does not show that. */
+enum recent_kind recent_kind_since(const Redoubt__Secret *secret, uint64_t since) {
+    const Redoubt__Version *current = current_version(secret);
+
+    if (is_mark_current(secret) && secret->group->value_stamp <= since &&
+        (current == NULL || current->group_stamp <= since)) {
+        return RECENT_METADATA;
+    }
+    return secret->has_deletion_ms ? RECENT_SCHEDULED : RECENT_VALUE;
+}
 
 enum errc recent_change_removed(const struct recent_change *change, Redoubt__Secret **ret) {
     ProtobufCMessage *message = NULL;

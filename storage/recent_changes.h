@@ -57,7 +57,14 @@ MUSTCHECK enum errc view_each_recent(const struct view *view, struct recent_walk
                                      bool (*each)(void *arg, const struct recent_change *change),
                                      void *arg);
 
+/* Returns the kind of the changes that a failover group's secret has had after the stamp `since`.
+ * If the record does not tell, they count as a change of the value. */
+enum recent_kind recent_kind_since(const Redoubt__Secret *secret, uint64_t since);
+
 /* --- For the Raft thread --- */
+
+/* Updates what recent_kind_since needs, after the primary has given the secret a new stamp. */
+void recent_mark_value(Redoubt__Secret *secret);
 
 /* Notes a change before it is made. `secret` replaces the stored record of its name. */
 void recent_note_put(struct txn *txn, const char *account, const Redoubt__Secret *secret);

@@ -109,10 +109,12 @@ MUSTCHECK enum errc view_each_account(const struct view *view, const char *after
 
 /* --- Lists: an order, and filters ------------------------------------------------------------ */
 
+/* Secrets with equal times are ordered by created_seq. Those of failover groups come after the
+ * others, and are ordered by their `rank`, which is the same in every member. */
 enum list_order {
-    LIST_BY_CREATED,  /* created_seq */
-    LIST_BY_CHANGED,  /* changed_ms, created_seq */
-    LIST_BY_ACCESSED, /* last_accessed_day (never: before all days), created_seq */
+    LIST_BY_CREATED,  /* created_ms */
+    LIST_BY_CHANGED,  /* changed_ms */
+    LIST_BY_ACCESSED, /* last_accessed_day; a secret that was never read comes before all days */
     LIST_BY_NAME,
 };
 
@@ -120,10 +122,23 @@ enum list_order {
  * order does not use are zero and "". All zero and not is_set: before the first. */
 struct list_position {
     bool is_set;
-    int64_t when; /* changed_ms, or the day; INT64_MIN: never accessed */
+    int64_t when; /* the time of the order; INT64_MIN: never accessed */
     uint64_t seq;
+    uint64_t rank; /* 0 outside failover groups */
     char name[LIMIT_NAME + 1];
 };
+
+/* Returns 0 for a secret outside failover groups, and otherwise a number above every created_seq.
+ */
+uint64_t list_rank_of(const Redoubt__Secret *secret);
+/* Sets at->when for LIST_BY_CREATED, if the position comes from a release that ordered by at->seq
+ * alone. */
+MUSTCHECK enum errc view_list_date_position(const struct view *view, const char *account,
+                                            struct list_position *at);
+/* Finds out whether the account has a replica or a copy that belongs to no failover group. Its name
+ * must be `name`, or with `is_prefix` begin with `name`. */
+MUSTCHECK enum errc view_has_foreign(const struct view *view, const char *account, const char *name,
+                                     bool is_prefix, bool *ret);
 
 struct list_query {
     enum list_order order;

@@ -103,8 +103,15 @@ static enum errc give(struct list *list, bool *ret_is_taken) {
     return code;
 }
 
-/* `when`: of an order by time. */
-static enum errc look_at(struct list *list, int64_t when, const uint8_t *summary, size_t len) {
+/* A secret's place in an order by time. */
+struct place {
+    int64_t when;
+    uint64_t tie;
+    uint64_t seq; /* only in read_named and walk_places */
+};
+
+static enum errc look_at(struct list *list, const struct place *place, const uint8_t *summary,
+                         size_t len) {
     struct list_cursor *cursor = list->cursor;
     bool is_taken = true;
     enum errc code = OK;
@@ -125,11 +132,12 @@ static enum errc look_at(struct list *list, int64_t when, const uint8_t *summary
         cursor->has_more = true;
         return code;
     }
-    cursor->at = (struct list_position){.is_set = true, .when = when};
+    cursor->at = (struct list_position){.is_set = true, .when = place->when};
     if (list->query->order == LIST_BY_NAME) {
         (void)snprintf(cursor->at.name, sizeof(cursor->at.name), "%s", list->summary.subject.name);
     } else {
         cursor->at.seq = list->summary.seq;
+        cursor->at.rank = place->tie != list->summary.seq ? place->tie : 0;
     }
     return code;
 }
@@ -143,7 +151,7 @@ static const enum index_space spaces[] = {
     [LIST_BY_NAME] = INDEX_SPACE_NAME,
 };
 
-static bool is_by_time(enum list_order order) {
+static bool has_latest_first(enum list_order order) {
     return order == LIST_BY_CHANGED || order == LIST_BY_ACCESSED;
 }
 
@@ -153,21 +161,20 @@ static bool key_of(const struct list *list, const struct list_position *at, stru
     if (order == LIST_BY_NAME) {
         return index_key_name(ret, list->account, at->name);
     }
-    return is_by_time(order) ? index_key_when(ret, spaces[order], list->account, at->when, at->seq)
-                             : index_key_seq(ret, spaces[order], list->account, at->seq);
+    return index_key_when(ret, spaces[order], list->account, at->when,
+                          index_tie(at->rank, at->seq));
 }
 
 static enum errc look_at_row(struct list *list, struct scan *scan) {
-    int64_t when = 0;
-    uint64_t seq;
+    struct place place = {.when = 0};
     size_t len;
     const uint8_t *value = scan_value(scan, &len);
 
-    if (is_by_time(list->query->order) &&
-        !index_parse_when(scan->key, scan->key_len, &when, &seq)) {
+    if (list->query->order != LIST_BY_NAME &&
+        !index_parse_when(scan->key, scan->key_len, &place.when, &place.tie)) {
         return ERR_CORRUPT;
     }
-    return look_at(list, when, value, len);
+    return look_at(list, &place, value, len);
 }
 
 static enum errc walk_order(struct list *list, const struct key *prefix) {
@@ -176,8 +183,8 @@ static enum errc walk_order(struct list *list, const struct key *prefix) {
     struct key from;
     struct scan scan;
 
-    if (is_by_time(list->query->order)) {
-        is_backwards = !is_backwards; /* the latest row is the first */
+    if (has_latest_first(list->query->order)) {
+        is_backwards = !is_backwards;
     }
     if (has_from && !key_of(list, &list->cursor->at, &from)) {
         return OK;
@@ -207,11 +214,6 @@ static const char *wanted_name(const struct list_query *query) {
     return longest;
 }
 
-struct place {
-    int64_t when;
-    uint64_t seq;
-};
-
 static int place_compare(const void *a, const void *b) {
     const struct place *left = a;
     const struct place *right = b;
@@ -219,7 +221,7 @@ static int place_compare(const void *a, const void *b) {
     if (left->when != right->when) {
         return left->when < right->when ? -1 : 1;
     }
-    return left->seq < right->seq ? -1 : left->seq > right->seq ? 1 : 0;
+    return left->tie < right->tie ? -1 : left->tie > right->tie ? 1 : 0;
 }
 
 static enum errc read_when(const struct list *list, struct place *place) {
@@ -227,11 +229,12 @@ static enum errc read_when(const struct list *list, struct place *place) {
     bool found = false;
     enum errc code = index_find(list->view, list->account, place->seq, &row, &found);
 
-    if (code == OK && !found) {
-        return ERR_CORRUPT;
+    if (code != OK || !found) {
+        return code != OK ? code : ERR_CORRUPT;
     }
-    place->when = list->query->order == LIST_BY_CHANGED ? row.changed_ms : row.accessed_day;
-    return code;
+    place->when = index_when_of(spaces[list->query->order], &row);
+    place->tie = index_tie(row.rank, place->seq);
+    return OK;
 }
 
 static enum errc look_at_place(struct list *list, const struct place *place) {
@@ -239,10 +242,10 @@ static enum errc look_at_place(struct list *list, const struct place *place) {
     struct key key;
     enum errc code;
 
-    CHECK(index_key_seq(&key, INDEX_SPACE_CREATED, list->account, place->seq));
+    CHECK(index_key_when(&key, spaces[list->query->order], list->account, place->when, place->tie));
     code = view_hold(list->view, FAMILY_INDEX, &key, &held);
     if (code == OK) {
-        code = held.data != NULL ? look_at(list, place->when, held.data, held.len) : ERR_CORRUPT;
+        code = held.data != NULL ? look_at(list, place, held.data, held.len) : ERR_CORRUPT;
     }
     view_release(&held);
     return code;
@@ -275,11 +278,12 @@ static enum errc read_named(struct list *list, const struct key *prefix, struct 
 
 static enum errc walk_places(struct list *list, struct place *places, size_t n) {
     bool descending = list->query->descending;
-    const struct place after = {.when = list->cursor->at.when, .seq = list->cursor->at.seq};
-    bool has_after = list->cursor->at.is_set;
+    const struct list_position *at = &list->cursor->at;
+    const struct place after = {.when = at->when, .tie = index_tie(at->rank, at->seq)};
+    bool has_after = at->is_set;
     enum errc code = OK;
 
-    for (size_t i = 0; code == OK && list->query->order != LIST_BY_CREATED && i < n; i++) {
+    for (size_t i = 0; code == OK && i < n; i++) {
         code = read_when(list, &places[i]);
     }
     qsort(places, n, sizeof(*places), place_compare);
@@ -339,4 +343,45 @@ enum errc view_list(const struct view *view, const char *account, const struct l
     list.groups = groups;
     cursor->has_more = false;
     return code != OK ? code : view_outcome(view, walk(&list), "listing secrets");
+}
+
+/* If the position's secret is gone, the next secret gives the time. */
+enum errc view_list_date_position(const struct view *view, const char *account,
+                                  struct list_position *at) {
+    struct index_secret row;
+    struct key prefix, from;
+    struct scan scan;
+    size_t len;
+
+    at->when = INT64_MAX;
+    if (!index_key_prefix(&prefix, INDEX_SPACE_SECRET, account) ||
+        !index_key_seq(&from, account, at->seq)) {
+        return OK;
+    }
+    scan_begin_in(&scan, view, FAMILY_INDEX, &prefix, &from, false);
+    if (scan_row(&scan)) {
+        const uint8_t *value = scan_value(&scan, &len);
+
+        if (index_secret_decode(value, len, &row)) {
+            at->when = row.created_ms;
+            at->rank = key_compare(scan.key, scan.key_len, from.data, from.len) == 0 ? row.rank : 0;
+        } else {
+            scan.code = ERR_CORRUPT;
+        }
+    }
+    return scan_outcome(&scan, "listing secrets");
+}
+
+enum errc view_has_foreign(const struct view *view, const char *account, const char *name,
+                           bool is_prefix, bool *ret) {
+    struct key prefix;
+    struct scan scan;
+
+    *ret = false;
+    if (!index_key_foreign(&prefix, account, name)) {
+        return OK;
+    }
+    scan_begin_in(&scan, view, FAMILY_INDEX, &prefix, NULL, false);
+    *ret = scan_row(&scan) && (is_prefix || scan.key_len == prefix.len);
+    return scan_outcome(&scan, "looking for replicas and copies");
 }

@@ -251,8 +251,11 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
     struct in_member requests = {.unnamed = request_in(&bounded,
                                                        partition_of_region(context->signed_region),
                                                        "", account, resource)};
-    for (size_t i = 0; i < group->config->n_members; i++) {
-        const char *region = group->config->members[i]->region;
+    const Redoubt__GroupConfig *config = group->config;
+
+    for (size_t i = 0; i < config->n_members + config->n_kept_names; i++) {
+        const char *region = i < config->n_members ? config->members[i]->region
+                                                   : config->kept_names[i - config->n_members];
 
         requests.named =
             request_in(&bounded, partition_of_region(region), region, account, resource);
@@ -315,7 +318,7 @@ static enum errc check_name(struct op_context *context, const char *account, con
     const bool is_inside = group_role(group, context->region, secret) != GROUP_OUTSIDE;
 
     if (!is_signed_here(context) &&
-        (!is_inside || group_find_member(group->config, context->signed_region) == NULL)) {
+        (!is_inside || !group_has_name(group->config, context->signed_region))) {
         return err_default(context->err, ERR_REGION_UNREACHABLE);
     }
     if (group_suspects(group, secret)) {

@@ -11,11 +11,12 @@
 #define GROUP_UNKNOWN_KEY "unknown"
 
 /* Changes *decision to a denial if a Deny statement names the target by its ARN in another member
- * region, in Resource or in a condition on secretsmanager:SecretId. A statement that names only its
- * exceptions, such as one with NotResource, applies only to the signed ARN. A key's alias in a
- * request for another member meets every Deny on a secretsmanager:KmsKeyArn of that member. A write
- * also meets the Denies on the primary's aws:RequestedRegion. A key whose id is GROUP_UNKNOWN_KEY
- * meets every Deny on a key of its region. */
+ * region or under a kept name, in Resource or in a condition on secretsmanager:SecretId. A
+ * statement that names only its exceptions, such as one with NotResource, applies only to the
+ * signed ARN. A key's alias in a request for another member meets every Deny on a
+ * secretsmanager:KmsKeyArn of that member. A write also meets the Denies on the primary's
+ * aws:RequestedRegion. A key whose id is GROUP_UNKNOWN_KEY meets every Deny on a key of its region.
+ */
 MUSTCHECK enum errc group_access_narrow(struct op_context *context, const struct op_target *target,
                                         const struct access_policies *policies,
                                         const struct policy_request *request,

@@ -6,6 +6,7 @@
 #include "storage/directory.h"
 
 #include <stdio.h>
+#include <string.h>
 
 enum {
     TOKEN_VERSION = 1,
@@ -146,6 +147,20 @@ enum errc session_seal_bytes(struct op_context *context, const char *label, cons
     }
     code = seal(context, TOKEN_VERSION, &binding, data, len, out);
     return code == OK ? OK : err_default(context->err, code);
+}
+
+enum errc session_derive_key(struct op_context *context, const char *label, uint32_t *number,
+                             uint8_t out[DIGEST_SIZE]) {
+    const struct digest_piece piece = {label, strlen(label)};
+    struct secret key = {NULL, 0};
+    enum errc code = *number == 0 ? choose_key(context, number) : OK;
+
+    code = code == OK ? open_key(context->view, context->keyring, *number, &key) : code;
+    if (code == OK) {
+        digest_hmac_pieces(key.data, key.len, &piece, 1, out);
+    }
+    secret_fini(&key);
+    return code;
 }
 
 static unsigned percent_of(size_t size) {

@@ -10,6 +10,7 @@
 
 #include "api/access/session.pb-c.h"
 #include "api/operations/op.h"
+#include "crypto/digest.h"
 
 /* `entry` of a session for which the account's root vouches. No entry of the directory has this
  * name, so a release that does not know such sessions refuses them. */
@@ -44,5 +45,11 @@ MUSTCHECK enum errc session_seal_bytes(struct op_context *context, const char *l
 MUSTCHECK enum errc session_open_bytes(const struct view *view, struct keyring *keyring,
                                        const char *label, const uint8_t *sealed, size_t len,
                                        struct arena *arena, uint8_t **ret, size_t *ret_len);
+
+/* Derives a key for one purpose from a session key, so that all regions that share their identities
+ * have it. If *number is 0, it is set to the current session key, or ERR_UNAVAILABLE is returned.
+ * Otherwise ERR_UNRECOGNIZED_CLIENT means that this key does not exist. The caller wipes `out`. */
+MUSTCHECK enum errc session_derive_key(struct op_context *context, const char *label,
+                                       uint32_t *number, uint8_t out[DIGEST_SIZE]);
 
 #endif

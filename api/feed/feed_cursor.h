@@ -2,16 +2,20 @@
  *
  * A cursor holds a log position, which would tell its holder how busy the region is. So every
  * cursor has the same length and a new salt, and two cursors cannot be compared. All nodes of a
- * region have the key. Any thread may call these functions. */
+ * region have the key of an ordinary cursor. All members of a failover group have the key of a
+ * group's cursor. Any thread may call these functions. */
 #ifndef API_FEED_FEED_CURSOR_H
 #define API_FEED_FEED_CURSOR_H
 
+#include "api/feed/watch_pass.h"
+#include "api/operations/op.h"
 #include "base/errc.h"
 #include "base/world.h"
 #include "crypto/keyring.h"
 
 enum {
     FEED_CURSOR_TEXT = 93, /* including the NUL */
+    GROUP_CURSOR_TEXT = 153,
     FEED_CURSOR_MAX = 1024 /* leaves room for the cursors of later releases */
 };
 
@@ -36,5 +40,21 @@ MUSTCHECK enum errc feed_cursor_seal(struct keyring *keyring, const struct world
  */
 MUSTCHECK enum errc feed_cursor_open(struct keyring *keyring, const struct feed_scope *scope,
                                      const char *text, struct feed_cursor *ret);
+
+/* The cursor of a watch whose secrets all belong to one failover group. */
+struct group_cursor {
+    struct feed_cursor local; /* `life` and `index` count only in the region `issuer` */
+    uint64_t issuer;          /* a hash of that region's name, or 0 if there is no such position */
+    struct group_position position;
+    bool is_roaming; /* the watcher's requests have reached several members */
+};
+
+/* These functions work like those above, but ignore scope->region. Sealing returns ERR_UNAVAILABLE
+ * while the region has no session key. */
+MUSTCHECK enum errc group_cursor_seal(struct op_context *context, const struct feed_scope *scope,
+                                      const struct group_cursor *cursor,
+                                      char out[GROUP_CURSOR_TEXT]);
+MUSTCHECK enum errc group_cursor_open(struct op_context *context, const struct feed_scope *scope,
+                                      const char *text, struct group_cursor *ret);
 
 #endif

@@ -21,11 +21,27 @@ enum {
     WATCH_MAJORITY_MS = 2000,
 };
 
+/* A position in the change log of a failover group, which every member can continue from. */
+struct group_position {
+    uint64_t group; /* the group's id; 0 if there is no position */
+    uint64_t epoch; /* a hash of the epoch in whose history the stamps count */
+    uint64_t since; /* the watcher knows of all changes up to this stamp */
+    uint64_t after; /* it also knows of the secrets whose latest stamp is at most this one */
+};
+
+enum watch_source {
+    WATCH_FROM_NOWHERE,   /* the cursor has not been read yet, or is of no use */
+    WATCH_FROM_REGION,    /* this region's recent changes, after `position` */
+    WATCH_FROM_GROUP_LOG, /* the group's log, until the watcher has caught up with this member */
+};
+
 /* The state that one pass leaves for the next. */
 struct watch_progress {
-    bool has_position; /* the cursor has been read, so the next two members are valid */
+    enum watch_source source;
     uint64_t position; /* no log entry up to this one has a change to report */
     uint64_t rights;   /* see feed_cursor.rights */
+    struct group_position in_group;
+    bool is_roaming; /* see group_cursor.is_roaming */
 };
 
 enum watch_outcome {
@@ -35,7 +51,7 @@ enum watch_outcome {
     /* After the remaining outcomes, the request waits for another pass. */
     WATCH_IDLE,        /* all changes have been read */
     WATCH_BEHIND,      /* more changes remain, but other requests get a turn first */
-    WATCH_UNCONFIRMED, /* the next change waits for a majority of its group */
+    WATCH_UNCONFIRMED, /* the next change waits for a majority, or this member for an epoch */
 };
 
 /* A change wakes the watchers that have the key of the secret's name, or of one of its prefixes. */

@@ -8,8 +8,7 @@
 
 #include <string.h>
 
-/* The unit of effort is the time to read one change, which is about a microsecond. */
-enum { SCAN_EFFORT = 4096, AUTHORIZATION_EFFORT = 32, FOUND_FIRST = 4 };
+enum { AUTHORIZATION_EFFORT = 32, FOUND_FIRST = 4 };
 
 /* --- authorization --- */
 
@@ -76,7 +75,7 @@ static enum errc target_of_removal(struct op_context *context, const struct rece
 }
 
 /* Any other change is judged by the secret's present state. If the secret is gone, the scan will
- * reach its removal. */
+ * reach its removal. A removal from a group's log can be judged only by the secret's name. */
 static enum errc sight_of_change(struct watch_scan *scan, const struct recent_change *change,
                                  enum watch_sight *ret) {
     struct scratch scratch;
@@ -86,12 +85,16 @@ static enum errc sight_of_change(struct watch_scan *scan, const struct recent_ch
     scan->walk.effort -=
         scan->walk.effort < AUTHORIZATION_EFFORT ? scan->walk.effort : AUTHORIZATION_EFFORT;
     *ret = SIGHT_NONE;
-    enum errc code = change->kind == RECENT_REMOVED
+    const bool is_by_name = change->kind == RECENT_REMOVED && scan->reads_group_log;
+    enum errc code = change->kind == RECENT_REMOVED && !is_by_name
                          ? target_of_removal(&scratch.context, change, &target)
                          : access_target_of_labelled(&scratch.context, change->name, &target);
-    if (code == OK && target.secret != NULL && strcmp(target.secret->suffix, change->suffix) == 0) {
+    if (code == OK && (is_by_name || (target.secret != NULL &&
+                                      strcmp(target.secret->suffix, change->suffix) == 0))) {
         code = watch_sight_of(&scratch.context, &target, scan->secrets == NULL, ret);
     }
+    /* The secret's tags or its policy may have shown it to the caller. */
+    scan->walk.is_lost = scan->walk.is_lost || (is_by_name && *ret == SIGHT_NONE);
     arena_fini(&scratch.arena);
     return code;
 }
@@ -210,6 +213,16 @@ static enum errc visit_in_prefix(struct watch_scan *scan, const struct recent_ch
     return code == OK && is_visible(sight, change) ? report(scan, change->name, change) : code;
 }
 
+/* A group's log has only the latest change of each name. If that is about another secret than the
+ * watched ARN, the watched secret has been removed. */
+static enum errc visit_in_group_log(struct watch_scan *scan, const struct watched_secret *secret,
+                                    const struct recent_change *change, bool is_other) {
+    struct recent_change seen = *change;
+
+    seen.kind = is_other ? RECENT_REMOVED : change->kind;
+    return is_visible(secret->sight, &seen) ? report(scan, secret->id, &seen) : OK;
+}
+
 static enum errc visit_in_list(struct watch_scan *scan, const struct recent_change *change) {
     const uint64_t hash = watch_key_of(change->account, change->name, false).hash;
     enum errc code = OK;
@@ -219,8 +232,17 @@ static enum errc visit_in_list(struct watch_scan *scan, const struct recent_chan
         enum watch_sight sight = secret->sight;
 
         if (secret->hash != hash || strcmp(secret->name, change->name) != 0 ||
-            strcmp(secret->account, change->account) != 0 ||
-            (secret->suffix[0] != '\0' && strcmp(secret->suffix, change->suffix) != 0)) {
+            strcmp(secret->account, change->account) != 0) {
+            continue;
+        }
+        const bool is_other =
+            secret->suffix[0] != '\0' && strcmp(secret->suffix, change->suffix) != 0;
+
+        if (scan->reads_group_log) {
+            code = visit_in_group_log(scan, secret, change, is_other);
+            continue;
+        }
+        if (is_other) {
             continue;
         }
         if (change->kind == RECENT_REMOVED && sight == SIGHT_NONE) {
@@ -237,6 +259,10 @@ static enum errc visit_in_list(struct watch_scan *scan, const struct recent_chan
     return code;
 }
 
+enum errc watch_scan_visit(struct watch_scan *scan, const struct recent_change *change) {
+    return scan->secrets != NULL ? visit_in_list(scan, change) : visit_in_prefix(scan, change);
+}
+
 struct visit {
     struct watch_scan *scan;
     enum errc code;
@@ -246,15 +272,14 @@ static bool visit_change(void *arg, const struct recent_change *change) {
     struct visit *visit = arg;
     struct watch_scan *scan = visit->scan;
 
-    visit->code =
-        scan->secrets != NULL ? visit_in_list(scan, change) : visit_in_prefix(scan, change);
+    visit->code = watch_scan_visit(scan, change);
     return visit->code == OK && !scan->is_unconfirmed && scan->n_found <= WATCH_FOUND_MAX;
 }
 
 enum errc watch_scan_run(struct watch_scan *scan) {
     struct visit visit = {.scan = scan};
 
-    scan->walk.effort = SCAN_EFFORT;
+    scan->walk.effort = WATCH_SCAN_EFFORT;
     const enum errc code = view_each_recent(scan->context->view, &scan->walk, visit_change, &visit);
     scan->walk.is_lost = scan->walk.is_lost || scan->n_found > WATCH_FOUND_MAX;
     /* The cursor stays before a log entry that has an unconfirmed change. The entry's other changes

@@ -9,6 +9,8 @@
 enum {
     WATCH_PAGE = 200,       /* a scan ends after the log entry that brings it to so many secrets */
     WATCH_FOUND_MAX = 1024, /* a log entry that exceeds this number counts as lost */
+    /* The unit of effort is the time to read one change, which is about a microsecond. */
+    WATCH_SCAN_EFFORT = 4096,
 };
 
 /* A secret that the request names. The strings are in the arena. */
@@ -33,6 +35,7 @@ struct watch_scan {
     struct watched_secret *secrets; /* NULL: the scan covers a prefix in the caller's account */
     size_t n_secrets;
     const char *prefix;
+    bool reads_group_log; /* the changes come from a group's log (api/feed/watch_group.h) */
 
     /* The caller sets walk.position and walk.needs_anchor. The scan sets the rest. */
     struct recent_walk walk;
@@ -48,5 +51,9 @@ MUSTCHECK enum errc watched_secret_authorize(struct op_context *context,
 
 /* Reads a few milliseconds' worth of changes from context->view. */
 MUSTCHECK enum errc watch_scan_run(struct watch_scan *scan);
+
+/* Adds one change to scan->found, if the caller may learn of it. A change from a group's log has
+ * its stamp as its index. Such a change has no record of a removed secret, and then no suffix. */
+MUSTCHECK enum errc watch_scan_visit(struct watch_scan *scan, const struct recent_change *change);
 
 #endif

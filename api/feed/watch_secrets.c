@@ -3,7 +3,7 @@
  * (api/feed/watch_pass.h). */
 #include "api/access/authorize.h"
 #include "api/feed/feed_cursor.h"
-#include "api/feed/watch_scan.h"
+#include "api/feed/watch_group.h"
 #include "crypto/digest.h"
 #include "model/secret_id.h"
 #include "storage/lives.h"
@@ -28,7 +28,8 @@ static const struct str_rule type_rule = {
     OP_OF(X, LIST, changes, "Changes", part_shape)                                                 \
     OP_PLAIN(X, BOOL, reset, "Reset")                                                              \
     X(STR, cursor, "Cursor", F_UNTOLD, 0, SHAPE_NO_MAX, NULL)                                      \
-    OP_PLAIN(X, INT, suggested_wait_s, "SuggestedWaitSeconds")
+    OP_PLAIN(X, INT, suggested_wait_s, "SuggestedWaitSeconds")                                     \
+    OP_PLAIN(X, BOOL, roaming, "Roaming")
 
 OP_IN(IN)
 OP_PART(CHANGE)
@@ -70,6 +71,7 @@ struct watch {
     struct watch_scan scan;
     char selection[2 * DIGEST_SIZE + 1];
     uint64_t rights;
+    struct group_position in_group; /* the position that this pass has reached */
 };
 
 static enum errc select_list(struct watch *watch) {
@@ -180,47 +182,87 @@ static struct feed_scope scope_of(struct watch *watch) {
                                .selection = watch->selection};
 }
 
-/* Leaves the progress without a position if the cursor is not from this region's history. */
-static enum errc read_cursor(struct watch *watch) {
-    const struct feed_scope scope = scope_of(watch);
+static uint64_t own_issuer(const struct watch *watch) {
+    const char *region = watch->context->region;
+
+    return fnv1a(FNV1A_START, region, strlen(region));
+}
+
+/* Leaves the progress without a source if the cursor is not from this region's history. */
+static enum errc take_own_position(struct watch *watch, const struct feed_cursor *cursor) {
     Redoubt__Moment moment = REDOUBT__MOMENT__INIT;
     Redoubt__Lives *lives = NULL;
-    struct feed_cursor cursor;
-    enum errc code = feed_cursor_open(watch->context->keyring, &scope, watch->in->cursor, &cursor);
+    const enum errc code = view_lives(watch->context->view, &lives);
 
-    if (code != OK) {
-        return code == ERR_INVALID_NEXT_TOKEN ? OK : code;
-    }
-    code = view_lives(watch->context->view, &lives);
-    moment.life = cursor.life;
-    moment.index = cursor.index;
+    moment.life = cursor->life;
+    moment.index = cursor->index;
     /* The client may have read values that a restore to a later position has discarded. */
-    watch->scan.walk.needs_anchor = cursor.life != lives_present(lives);
-    watch->pass->progress = (struct watch_progress){
-        .has_position = code == OK && lives_have(lives != NULL ? lives->items : NULL,
-                                                 lives != NULL ? lives->n_items : 0, &moment),
-        .position = cursor.index,
-        .rights = cursor.rights};
+    watch->scan.walk.needs_anchor = cursor->life != lives_present(lives);
+    if (code == OK && lives_have(lives != NULL ? lives->items : NULL,
+                                 lives != NULL ? lives->n_items : 0, &moment)) {
+        watch->pass->progress.source = WATCH_FROM_REGION;
+        watch->pass->progress.position = cursor->index;
+    }
     redoubt__lives__free_unpacked(lives, NULL);
     return code;
 }
 
+static enum errc read_cursor(struct watch *watch) {
+    const struct feed_scope scope = scope_of(watch);
+    const char *text = watch->in->cursor;
+    struct group_cursor cursor = {.issuer = own_issuer(watch)};
+    const enum errc code =
+        strlen(text) == GROUP_CURSOR_TEXT - 1
+            ? group_cursor_open(watch->context, &scope, text, &cursor)
+            : feed_cursor_open(watch->context->keyring, &scope, text, &cursor.local);
+
+    if (code != OK) {
+        return code == ERR_INVALID_NEXT_TOKEN ? OK : code;
+    }
+    const bool is_own = cursor.issuer == own_issuer(watch);
+
+    watch->pass->progress =
+        (struct watch_progress){.source = is_own ? WATCH_FROM_NOWHERE : WATCH_FROM_GROUP_LOG,
+                                .rights = cursor.local.rights,
+                                .in_group = cursor.position,
+                                .is_roaming = cursor.is_roaming || !is_own};
+    return is_own ? take_own_position(watch, &cursor.local) : OK;
+}
+
+static enum errc find_own_position(const struct watch *watch, struct feed_cursor *ret) {
+    const struct view *view = watch->context->view;
+    Redoubt__Lives *lives = NULL;
+    const enum errc code = view_lives(view, &lives);
+
+    *ret = (struct feed_cursor){
+        .life = lives_present(lives), .index = watch->scan.walk.position, .rights = watch->rights};
+    redoubt__lives__free_unpacked(lives, NULL);
+    return code == OK && watch->pass->outcome == WATCH_RESET ? view_applied(view, &ret->index)
+                                                             : code;
+}
+
 static enum errc write_cursor(struct watch *watch, struct out *out) {
     struct op_context *context = watch->context;
+    const struct watch_scan *scan = &watch->scan;
     const struct feed_scope scope = scope_of(watch);
-    struct feed_cursor cursor = {.index = watch->scan.walk.position, .rights = watch->rights};
-    char *text = arena_alloc(context->arena, FEED_CURSOR_TEXT);
-    Redoubt__Lives *lives = NULL;
-    enum errc code = text != NULL ? view_lives(context->view, &lives) : ERR_NO_MEMORY;
+    const bool is_reset = watch->pass->outcome == WATCH_RESET;
+    const bool has_own_position = is_reset || !scan->reads_group_log || scan->walk.is_complete;
+    struct group_cursor cursor = {.issuer = has_own_position ? own_issuer(watch) : 0,
+                                  .position = watch->in_group,
+                                  .is_roaming = watch->pass->progress.is_roaming};
+    char *text = arena_alloc(context->arena, GROUP_CURSOR_TEXT);
+    enum errc code = text != NULL ? find_own_position(watch, &cursor.local) : ERR_NO_MEMORY;
 
-    cursor.life = lives_present(lives);
-    redoubt__lives__free_unpacked(lives, NULL);
-    if (code == OK && watch->pass->outcome == WATCH_RESET) {
-        code = view_applied(context->view, &cursor.index);
+    if (code == OK && has_own_position) {
+        code = watch_group_advance(scan, is_reset, &cursor.position);
     }
     out->cursor = text;
-    return code == OK ? feed_cursor_seal(context->keyring, context->world, &scope, &cursor, text)
-                      : code;
+    if (code != OK || cursor.position.group == 0) {
+        return code == OK
+                   ? feed_cursor_seal(context->keyring, context->world, &scope, &cursor.local, text)
+                   : code;
+    }
+    return group_cursor_seal(context, &scope, &cursor, text);
 }
 
 /* --- the outcome --- */
@@ -266,6 +308,7 @@ static enum errc write_reply(struct watch *watch, struct out *out) {
     out->changes = (struct shape_list){.present = true, .items = changes, .n = n};
     out->reset = op_bool(watch->pass->outcome == WATCH_RESET);
     out->suggested_wait_s = op_int(watch->pass->suggested_wait_s);
+    out->roaming = (struct opt_bool){.present = watch->pass->progress.is_roaming, .value = true};
     return write_cursor(watch, out);
 }
 
@@ -273,15 +316,24 @@ static enum errc write_reply(struct watch *watch, struct out *out) {
 static enum errc scan_changes(struct watch *watch) {
     struct watch_progress *progress = &watch->pass->progress;
     struct recent_walk *walk = &watch->scan.walk;
-    enum errc code = !progress->has_position && watch->in->cursor != NULL ? read_cursor(watch) : OK;
+    enum errc code = progress->source == WATCH_FROM_NOWHERE && watch->in->cursor != NULL
+                         ? read_cursor(watch)
+                         : OK;
 
     walk->position = progress->position;
-    walk->is_lost = !progress->has_position;
-    code = code == OK && progress->has_position ? watch_scan_run(&watch->scan) : code;
+    walk->is_lost = progress->source == WATCH_FROM_NOWHERE;
+    watch->in_group = progress->in_group;
+    if (code == OK && !walk->is_lost) {
+        code = progress->source == WATCH_FROM_REGION
+                   ? watch_scan_run(&watch->scan)
+                   : watch_group_scan(&watch->scan, &watch->in_group);
+    }
     watch->pass->outcome = outcome_of(watch);
     code = code == OK ? check_sights(watch) : code;
     if (code == OK && watch->pass->outcome >= WATCH_IDLE) {
+        progress->source = walk->is_complete ? WATCH_FROM_REGION : progress->source;
         progress->position = walk->position;
+        progress->in_group = watch->in_group;
     }
     return code;
 }

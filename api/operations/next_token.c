@@ -42,10 +42,11 @@ static enum errc token_mac(struct keyring *keyring, const struct next_token_scop
         {scope->query, strlen(scope->query)},
     };
     uint8_t key[DIGEST_SIZE];
-    enum errc code = keyring_token_key(keyring, key);
+    enum errc code = scope->key == NULL ? keyring_token_key(keyring, key) : OK;
 
     if (code == OK) {
-        digest_hmac_pieces(key, sizeof(key), pieces, ARRAY_LEN(pieces), out);
+        digest_hmac_pieces(scope->key != NULL ? scope->key : key, sizeof(key), pieces,
+                           ARRAY_LEN(pieces), out);
     }
     wipe(key, sizeof(key));
     return code;

@@ -21,7 +21,8 @@ struct next_token_scope {
     const char *operation;
     const char *account;
     const char *region;
-    const char *query; /* everything that selects and orders what is listed, as one text */
+    const char *query;  /* everything that selects and orders what is listed, as one text */
+    const uint8_t *key; /* 32 bytes that replace this region's key for tokens, or NULL */
 };
 
 /* A token that goes on behind `position`, of whatever list the scope is about (its name is at most

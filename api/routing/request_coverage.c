@@ -91,7 +91,12 @@ enum errc request_group_of_write(struct request *request, const struct view *vie
 static bool is_shared(const struct request *request, const Redoubt__Group *group) {
     return group != NULL && !group->is_leaving &&
            (request->signed_region == NULL ||
-            group_find_member(group->config, request->signed_region) != NULL);
+            group_has_name(group->config, request->signed_region));
+}
+
+/* A region that has left the group has only outdated copies, so it is never asked. */
+static bool is_for_kept_name(const struct request *request, const Redoubt__Group *group) {
+    return group != NULL && group_keeps_name(group->config, request->signed_region);
 }
 
 /* If only requests for missing secrets were forwarded to the signing region, another account could
@@ -137,7 +142,8 @@ static enum errc cover_secret(struct request *request, const struct view *view,
     enum errc code = find_group(request, view, secret_id, &id, &lookup);
 
     *ret = code == OK && is_shared(request, lookup.group) ? COVERAGE_FULL : COVERAGE_NONE;
-    if (*ret == COVERAGE_FULL && request->op->class == OP_READ) {
+    if (*ret == COVERAGE_FULL && request->op->class == OP_READ &&
+        !is_for_kept_name(request, lookup.group)) {
         code = cover_read(view, lookup.group, id.name, ret);
         if (*ret == COVERAGE_FULL &&
             strcmp(lookup.group->config->account, request->caller->account) != 0 &&
@@ -179,14 +185,44 @@ static bool covers_list(const struct request *request, const Redoubt__Groups *gr
     return is_covered;
 }
 
-/* The signed region is asked first even for a covered list, because a NextToken is valid only in
- * the region that issued it. */
+/* Returns false if the filters exclude `name`. With `is_prefix`, they must exclude every name that
+ * begins with `name`. */
+static bool may_list(const struct shape_list *list, const char *name, bool is_prefix) {
+    const struct list_filter *filters = list->items;
+    bool may = true;
+
+    for (size_t i = 0; may && i < list->n; i++) {
+        may = !is_by_prefix(&filters[i]);
+        for (size_t k = 0; !may && k < filters[i].values.n; k++) {
+            const char *value = filters[i].values.items[k];
+
+            may = strncmp(name, value, strlen(value)) == 0 ||
+                  (is_prefix && strncmp(name, value, strlen(name)) == 0);
+        }
+    }
+    return may;
+}
+
+static bool may_list_group(const struct request *request, const struct shape_list *filters,
+                           const Redoubt__Group *group) {
+    return !group->is_leaving && strcmp(group->config->account, request->caller->account) == 0 &&
+           may_list(filters, group->config->prefix, true);
+}
+
+/* A member is asked first even for a covered list, because it can have replicas and copies from
+ * outside the group under the same prefix. */
 static enum errc cover_list(const struct request *request, const struct view *view,
                             const struct shape_list *list, enum coverage *ret) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     const enum errc code = view_groups(view, &groups);
 
     *ret = covers_list(request, groups, list) ? COVERAGE_FALLBACK : COVERAGE_NONE;
+    for (size_t i = 0; *ret == COVERAGE_FALLBACK && i < groups->n_items; i++) {
+        if (may_list_group(request, list, groups->items[i]) &&
+            is_for_kept_name(request, groups->items[i])) {
+            *ret = COVERAGE_FULL;
+        }
+    }
     return code;
 }
 
@@ -238,30 +274,6 @@ enum errc request_coverage(struct request *request, const struct view *view, enu
 }
 
 /* --- lists that could be short --- */
-
-/* Returns false if the filters exclude `name`. With `is_prefix`, they must exclude every name that
- * begins with `name`. */
-static bool may_list(const struct shape_list *list, const char *name, bool is_prefix) {
-    const struct list_filter *filters = list->items;
-    bool may = true;
-
-    for (size_t i = 0; may && i < list->n; i++) {
-        may = !is_by_prefix(&filters[i]);
-        for (size_t k = 0; !may && k < filters[i].values.n; k++) {
-            const char *value = filters[i].values.items[k];
-
-            may = strncmp(name, value, strlen(value)) == 0 ||
-                  (is_prefix && strncmp(name, value, strlen(name)) == 0);
-        }
-    }
-    return may;
-}
-
-static bool may_list_group(const struct request *request, const struct shape_list *filters,
-                           const Redoubt__Group *group) {
-    return !group->is_leaving && strcmp(group->config->account, request->caller->account) == 0 &&
-           may_list(filters, group->config->prefix, true);
-}
 
 struct gap_search {
     const struct request *request;

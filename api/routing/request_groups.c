@@ -39,8 +39,7 @@ enum errc request_find_member(struct request *request, const char *region) {
 
     request->signed_region = NULL;
     if ((!aws_service_has_secrets(service) && service != AWS_STS) ||
-        strcmp(region, request->service->region) == 0 ||
-        !peer_regions_know(request->service->regions, region)) {
+        strcmp(region, request->service->region) == 0) {
         return OK;
     }
     struct view *view = view_new(request->service->engine);
@@ -50,7 +49,11 @@ enum errc request_find_member(struct request *request, const char *region) {
     const enum errc code = view_groups(view, &groups);
     view_free(view);
     for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
-        if (group_find_member(groups->items[i]->config, region) != NULL) {
+        const Redoubt__GroupConfig *config = groups->items[i]->config;
+
+        if (group_keeps_name(config, region) ||
+            (group_find_member(config, region) != NULL &&
+             peer_regions_know(request->service->regions, region))) {
             if (service == AWS_STS) { /* every region serves STS, whichever region is signed for */
                 request->is_in_group = true;
                 return OK;
@@ -62,8 +65,13 @@ enum errc request_find_member(struct request *request, const char *region) {
     return code;
 }
 
+/* A region whose name a group has kept need not be a peer any more. */
 static bool may_ask_member(const struct request *request) {
-    return request->service->forward && request->from == FROM_CLIENT && !request->has_asked_member;
+    struct peer_regions *regions = request->service->regions;
+
+    return request->service->forward && request->from == FROM_CLIENT &&
+           !request->has_asked_member && peer_regions_know(regions, request->signed_region) &&
+           !peer_regions_have_cloud(regions, request->signed_region);
 }
 
 static enum step_result ask_member(struct request *request, enum route_kind kind) {

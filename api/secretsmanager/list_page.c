@@ -1,15 +1,18 @@
 #include "api/secretsmanager/list_page.h"
 
-#include "api/operations/next_token.h"
 #include "api/secretsmanager/op_group.h"
+#include "api/secretsmanager/page_token.h"
 
+#include <inttypes.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 /* The scan for one page. It runs in time slices ("turns"), so its state lives in the arena. */
 struct walk {
     struct op_context *context;
     struct list_page page;
-    struct next_token_scope scope;
+    const char *query;
     struct list_cursor cursor;
     size_t shown;
     size_t arena_end; /* the page is full once arena->used reaches this value */
@@ -74,7 +77,7 @@ static bool signing_region_has(const struct walk *walk, const Redoubt__Secret *s
         return true;
     }
     const Redoubt__Group *group = op_group_in(context, walk->groups, secret->name, secret);
-    return group != NULL && group_find_member(group->config, context->signed_region) != NULL;
+    return group != NULL && group_has_name(group->config, context->signed_region);
 }
 
 /* Adds a secret to the page. The scan stops only at the first secret that does not fit, so that a
@@ -100,24 +103,46 @@ static const char *query_text(struct op_context *context, const struct list_page
                         page->planned_deletion ? "shown" : "hidden", page->filters.text);
 }
 
-static enum errc finish(struct walk *walk) {
+/* The nodes of a region share their tokens during an upgrade. Release 0.3.0 knows no rank, and
+ * expects no time in the order of creation. Both therefore travel in the name, which that release
+ * ignores unless the list is ordered by name. */
+static enum errc seal_position(const struct walk *walk, const char **ret) {
+    struct list_position at = walk->cursor.at;
+
+    if (walk->page.order != LIST_BY_NAME) {
+        (void)snprintf(at.name, sizeof(at.name), "%" PRIx64 " %" PRIx64, (uint64_t)at.when,
+                       at.rank);
+        at.when = walk->page.order != LIST_BY_CREATED ? at.when : 0;
+    }
+    return page_token_seal(walk->context, walk->page.operation, walk->query, &at, ret);
+}
+
+static enum errc open_position(struct walk *walk, const char *next_token) {
     struct op_context *context = walk->context;
-    char token[NEXT_TOKEN_TEXT];
+    struct list_position *at = &walk->cursor.at;
+    enum errc rc = page_token_open(context, walk->page.operation, walk->query, next_token, at);
+
+    if (rc != OK || walk->page.order == LIST_BY_NAME) {
+        return rc;
+    }
+    if (at->name[0] != '\0') {
+        char *rest = NULL;
+
+        at->when = (int64_t)strtoull(at->name, &rest, 16);
+        at->rank = strtoull(rest, NULL, 16);
+    } else if (walk->page.order == LIST_BY_CREATED) {
+        rc = view_list_date_position(context->view, context->account, at);
+    }
+    return rc == OK ? OK : err_default(context->err, rc);
+}
+
+static enum errc finish(struct walk *walk) {
     const char *next_token = NULL;
 
     list_turns_end(&walk->turns);
-    if (walk->cursor.has_more) {
-        const enum errc rc =
-            next_token_seal(context->keyring, &walk->scope, &walk->cursor.at, token, context->err);
-        if (rc != OK) {
-            return rc;
-        }
-        next_token = arena_strdup(context->arena, token);
-        if (next_token == NULL) {
-            return op_no_memory(context);
-        }
-    }
-    return walk->page.done(walk->page.arg, next_token);
+    const enum errc rc = walk->cursor.has_more ? seal_position(walk, &next_token) : OK;
+
+    return rc == OK ? walk->page.done(walk->page.arg, next_token) : rc;
 }
 
 static bool needs_another_turn(const struct walk *walk) {
@@ -145,8 +170,7 @@ static enum errc take_turn(struct op_context *context, void *arg) {
     walk->cursor.effort = list_turns_effort(&walk->turns);
     if (rc == OK) {
         walk->groups = groups;
-        rc =
-            view_list(context->view, walk->scope.account, &query, &walk->cursor, walk_secret, walk);
+        rc = view_list(context->view, context->account, &query, &walk->cursor, walk_secret, walk);
         walk->groups = NULL;
     }
     if (rc != OK || walk->code != OK) {
@@ -161,24 +185,17 @@ static enum errc take_turn(struct op_context *context, void *arg) {
 enum errc list_page_walk(struct op_context *context, const struct list_page *page,
                          const char *next_token) {
     struct walk *walk = arena_alloc(context->arena, sizeof(*walk));
-    const struct next_token_scope scope = {
-        .operation = page->operation,
-        .account = context->account,
-        .region = context->region,
-        .query = query_text(context, page),
-    };
-    enum errc rc = OK;
+    const char *query = query_text(context, page);
 
-    if (walk == NULL || scope.query == NULL) {
+    if (walk == NULL || query == NULL) {
         return op_no_memory(context);
     }
     *walk = (struct walk){.context = context,
                           .page = *page,
-                          .scope = scope,
+                          .query = query,
                           .arena_end = context->arena->used + LIMIT_LIST_BYTES,
                           .began_ms = world_mono_ms(context->world)};
-    if (next_token != NULL) {
-        rc = next_token_open(context->keyring, &scope, next_token, &walk->cursor.at, context->err);
-    }
+    const enum errc rc = next_token != NULL ? open_position(walk, next_token) : OK;
+
     return rc == OK ? take_turn(context, walk) : rc;
 }

@@ -1,7 +1,7 @@
 /* ListResourcePolicies: lists the names of a secret's resource policies. There are at most two: the
  * default policy, and the cross-account replication policy of a copy. */
-#include "api/operations/next_token.h"
 #include "api/secretsmanager/cross_account.h"
+#include "api/secretsmanager/page_token.h"
 
 enum { POLICIES_MAX = 2 };
 
@@ -50,9 +50,6 @@ static struct shape_list names_of(struct op_context *context, const Redoubt__Sec
 static enum errc run(struct op_context *context, const struct in *in, struct out *out) {
     const size_t max = in->max_results.present ? (size_t)in->max_results.value : LIMIT_LIST_PAGE;
     struct list_position at = {.is_set = false};
-    struct next_token_scope scope = {.operation = "ListResourcePolicies",
-                                     .account = context->account,
-                                     .region = context->region};
     const Redoubt__Secret *secret = NULL;
     enum errc code = op_find_secret(context, in->secret_id, &secret);
 
@@ -62,27 +59,21 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     if (secret->has_deletion_ms) {
         return err_set(context->err, ERR_INVALID_REQUEST, OP_SENTENCE_MARKED);
     }
-    scope.query = op_arn(context, secret->name, secret->suffix);
-    if (scope.query == NULL) {
+    const char *query = op_arn(context, secret->name, secret->suffix);
+    if (query == NULL) {
         return op_no_memory(context);
     }
     if (in->next_token != NULL) {
-        code = next_token_open(context->keyring, &scope, in->next_token, &at, context->err);
+        code = page_token_open(context, "ListResourcePolicies", query, in->next_token, &at);
     }
     if (code != OK) {
         return code;
     }
     out->policies = names_of(context, secret, at.is_set ? at.when : 0);
     if (out->policies.n > max) {
-        char token[NEXT_TOKEN_TEXT];
-
         out->policies.n = max;
         at = (struct list_position){.is_set = true, .when = POLICIES_MAX - 1};
-        code = next_token_seal(context->keyring, &scope, &at, token, context->err);
-        if (code != OK) {
-            return code;
-        }
-        out->next_token = arena_strdup(context->arena, token);
+        return page_token_seal(context, "ListResourcePolicies", query, &at, &out->next_token);
     }
     return op_done(context);
 }

@@ -3,8 +3,8 @@
  *
  * Pages go on behind a moment and an id, not behind a place: what is added or pruned in between
  * moves nothing. */
-#include "api/operations/next_token.h"
 #include "api/secretsmanager/op_support.h"
+#include "api/secretsmanager/page_token.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -133,11 +133,6 @@ static enum errc entries_out(struct op_context *context, const Redoubt__Version 
 static enum errc run(struct op_context *context, const struct in *in, struct out *out) {
     size_t max = in->max_results.present ? (size_t)in->max_results.value : LIMIT_LIST_PAGE;
     struct list_position at = {.is_set = false};
-    struct next_token_scope scope = {
-        .operation = "ListSecretVersionIds",
-        .account = context->account,
-        .region = context->region,
-    };
     const Redoubt__Secret *secret = NULL;
     const Redoubt__Version **versions;
     size_t n;
@@ -149,13 +144,14 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     out->arn = op_arn(context, secret->name, secret->suffix);
     out->name = arena_strdup(context->arena, secret->name);
     /* By its ARN: another secret that has the name later is another list. */
-    scope.query = arena_printf(context->arena, "%s;deprecated=%s", out->arn != NULL ? out->arn : "",
-                               in->deprecated.value ? "shown" : "hidden");
+    const char *query =
+        arena_printf(context->arena, "%s;deprecated=%s", out->arn != NULL ? out->arn : "",
+                     in->deprecated.value ? "shown" : "hidden");
     if (context->arena->failed) {
         return op_no_memory(context);
     }
     if (in->next_token != NULL) {
-        rc = next_token_open(context->keyring, &scope, in->next_token, &at, context->err);
+        rc = page_token_open(context, "ListSecretVersionIds", query, in->next_token, &at);
     }
     if (rc != OK) {
         return rc;
@@ -165,16 +161,13 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         return op_no_memory(context);
     }
     if (n > max) {
-        char token[NEXT_TOKEN_TEXT];
-
         n = max;
         at = (struct list_position){.is_set = true, .when = versions[n - 1]->created_ms};
         memcpy(at.name, versions[n - 1]->id, strlen(versions[n - 1]->id) + 1);
-        rc = next_token_seal(context->keyring, &scope, &at, token, context->err);
+        rc = page_token_seal(context, "ListSecretVersionIds", query, &at, &out->next_token);
         if (rc != OK) {
             return rc;
         }
-        out->next_token = arena_strdup(context->arena, token);
     }
     return entries_out(context, versions, n, &out->versions);
 }

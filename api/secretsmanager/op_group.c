@@ -1,5 +1,6 @@
 #include "api/secretsmanager/op_group.h"
 
+#include "api/access/member_keys.h"
 #include "api/access/remote_keys.h"
 #include "state/commands/link_message.h"
 #include "state/commands/state.h"
@@ -60,11 +61,10 @@ enum errc op_group_check_id(struct op_context *context, const struct secret_id *
         return err_default(context->err, rc);
     }
     const Redoubt__Group *group = op_group_in(context, groups, id->name, secret);
-    if (is_for_other &&
-        (group == NULL || group_find_member(group->config, context->signed_region) == NULL)) {
+    if (is_for_other && (group == NULL || !group_has_name(group->config, context->signed_region))) {
         return err_default(context->err, ERR_REGION_UNREACHABLE);
     }
-    if (names_other && (group == NULL || group_find_member(group->config, id->region) == NULL)) {
+    if (names_other && (group == NULL || !group_has_name(group->config, id->region))) {
         return err_default(context->err, ERR_RESOURCE_NOT_FOUND);
     }
     return OK;
@@ -266,7 +266,12 @@ enum errc op_group_check_keys(struct op_context *context, const Redoubt__SecretR
     draft_init(&draft, context, change->secret, NULL);
     draft_set_key(&draft, context->signed_region, change->kms_key_id);
     draft_add(&draft, context, change->added, change->n_added);
-    return remote_keys_of_members(context, ref, group->config, &draft.grouped);
+    const enum errc code = remote_keys_of_members(context, ref, group->config, &draft.grouped);
+
+    /* The members keep the key that they have, unless the caller names another one. */
+    return code == OK && !has_key(context, change->secret, change->kms_key_id)
+               ? member_keys_check(context, ref, group->config, &draft.grouped)
+               : code;
 }
 
 /* --- ReplicationStatus --- */

@@ -54,7 +54,8 @@ static void end_watch(struct follower *follower) {
 /* A new watch begins with a reset, so no change is lost between two watches. */
 static enum errc begin_watch(struct follower *follower, json_t *followed, struct err *err) {
     const char **ids = calloc(json_object_size(followed), sizeof(*ids)), *id;
-    struct secret_watch_options options = {.ids = ids, .is_cancelled = &follower->is_interrupted};
+    struct secret_watch_options options = {
+        .ids = ids, .repeats_events = true, .is_cancelled = &follower->is_interrupted};
     const json_t *unused;
     enum errc code;
 

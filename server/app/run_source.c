@@ -280,6 +280,7 @@ static void *follow(void *arg) {
 enum errc run_source_follow(struct run_source *source, int *ret_fd, struct err *err) {
     const struct secret_watch_options options = {.ids = source->plan->ids,
                                                  .n_ids = source->plan->n_ids,
+                                                 .repeats_events = true,
                                                  .is_cancelled = &source->is_interrupted};
     const enum errc code = secret_watch_new(source->client, &options, &source->watch, err);
     pthread_t thread;

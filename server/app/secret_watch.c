@@ -19,12 +19,15 @@ enum {
     /* A wait that broke off may have met the idle timeout of a proxy. Waits are then shorter for
      * this long. */
     SHORT_WAITS_MS = 60 * 60 * 1000,
+    /* A healthy member has a change after this time, even if the first page with it was lost. */
+    REPEAT_S = 5,
 };
 
 struct secret_watch {
     struct app_client *client;
     const atomic_bool *is_cancelled;
     bool has_metadata;
+    bool repeats_events;
     unsigned poll_ms;
     json_t *request; /* owned; the selection, and the cursor if there is one */
     unsigned wait_s;
@@ -36,8 +39,10 @@ struct secret_watch {
     uint64_t next_round_ms;
     uint64_t next_feed_ms;
     uint64_t short_waits_end_ms;
-    unsigned n_failures; /* in a row */
-    unsigned n_resets;   /* in a row */
+    uint64_t repeat_ms;      /* when the next repetition is due, or 0 */
+    uint64_t last_repeat_ms; /* when the repetition of the latest event is due */
+    unsigned n_failures;     /* in a row */
+    unsigned n_resets;       /* in a row */
 
     json_t *response;                    /* owned; holds the texts of `changes` */
     struct secret_watch_change *changes; /* owned */
@@ -103,6 +108,7 @@ enum errc secret_watch_new(struct app_client *client, const struct secret_watch_
         .is_cancelled = options->is_cancelled,
         /* Under a prefix, new tags can reveal a secret whose value has changed in the meantime. */
         .has_metadata = options->has_metadata || options->n_ids == 0,
+        .repeats_events = options->repeats_events,
         .poll_ms = options->poll_ms != 0 ? options->poll_ms : SECRET_WATCH_POLL_MS,
         .request = request,
         .wait_s = WAIT_S};
@@ -178,19 +184,35 @@ static void choose_wait(struct secret_watch *watch, const json_t *response, uint
     }
 }
 
+/* Turns the event into a reset if an earlier one has to be repeated now. */
+static void repeat_event(struct secret_watch *watch, const json_t *response,
+                         struct secret_watch_event *event) {
+    const uint64_t at_ms = now_ms();
+    const bool is_due = watch->repeat_ms != 0 && at_ms >= watch->repeat_ms;
+
+    if (watch->repeats_events && json_is_true(json_object_get(response, "Roaming")) &&
+        (event->is_reset || event->n_changes > 0)) {
+        watch->last_repeat_ms = at_ms + (uint64_t)REPEAT_S * 1000;
+    }
+    if (is_due || watch->repeat_ms == 0) {
+        watch->repeat_ms = watch->last_repeat_ms > at_ms ? watch->last_repeat_ms : 0;
+    }
+    event->is_reset = event->is_reset || is_due;
+}
+
 static enum errc call_feed(struct secret_watch *watch, struct secret_watch_event *ret,
                            struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
     const uint64_t began_ms = now_ms();
-    const struct app_request request = {
-        .target = "secretsmanager.WatchSecrets",
-        .body = watch->request,
-        .wait_ms = secret_watch_cursor(watch) != NULL ? watch->wait_s * 1000 : 0,
-        .is_cancelled = watch->is_cancelled};
-    enum errc code =
-        json_object_set_new(watch->request, "WaitSeconds", json_integer(watch->wait_s)) == 0
-            ? app_call(watch->client, &request, &response, err)
-            : err_default(err, ERR_NO_MEMORY);
+    const unsigned wait_s = watch->repeat_ms != 0 ? REPEAT_S + 1 : watch->wait_s;
+    const struct app_request request = {.target = "secretsmanager.WatchSecrets",
+                                        .body = watch->request,
+                                        .wait_ms =
+                                            secret_watch_cursor(watch) != NULL ? wait_s * 1000 : 0,
+                                        .is_cancelled = watch->is_cancelled};
+    enum errc code = json_object_set_new(watch->request, "WaitSeconds", json_integer(wait_s)) == 0
+                         ? app_call(watch->client, &request, &response, err)
+                         : err_default(err, ERR_NO_MEMORY);
     json_t *cursor = json_object_get(response, "Cursor");
     json_t *changes = json_object_get(response, "Changes");
 
@@ -209,11 +231,12 @@ static enum errc call_feed(struct secret_watch *watch, struct secret_watch_event
     watch->is_polling = false;
     json_decref(watch->states);
     watch->states = NULL;
-    /* Resets repeat if a load balancer alternates between regions. */
+    /* Resets repeat if a load balancer alternates between regions that share no group. */
     watch->n_resets = ret->is_reset ? watch->n_resets + 1 : 0;
     watch->next_round_ms = watch->n_resets > 1 ? now_ms() + backoff_ms(watch->n_resets - 1)
                            : ret->is_reset || ret->n_changes > 0 ? 0
                                                                  : began_ms + ROUND_MIN_MS;
+    repeat_event(watch, response, ret);
     return OK;
 }
 

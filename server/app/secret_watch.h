@@ -20,7 +20,10 @@ struct secret_watch_options {
     const char *prefix; /* is used if `n_ids` is 0; NULL or "" selects all secrets */
     const char *cursor; /* from secret_watch_cursor of an earlier watch, or NULL */
     bool has_metadata;  /* also report "Metadata", which a watch of a prefix always does */
-    unsigned poll_ms;   /* the interval without a feed; 0 means SECRET_WATCH_POLL_MS */
+    /* Behind a load balancer, a read can reach a member of a failover group that lacks the change
+     * which another member has reported. With this option, a reset then follows each event. */
+    bool repeats_events;
+    unsigned poll_ms; /* the interval without a feed; 0 means SECRET_WATCH_POLL_MS */
     /* When the flag is set, secret_watch_next returns ERR_UNAVAILABLE within LIMIT_CANCEL_LOOK_MS.
      * The watch can be used again after the flag is cleared. It must outlive the watch, and may be
      * NULL. */

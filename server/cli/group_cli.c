@@ -143,6 +143,16 @@ static void print_restarts(const json_t *group) {
           member_bool(group, "trusts_restarts") ? "a majority has" : "all other members have");
 }
 
+static void print_kept_names(const json_t *group) {
+    const json_t *region;
+    size_t i;
+
+    json_array_foreach(member_get(group, "kept_names"), i, region) {
+        print(stdout, "Clients can still sign for the former member %s, and use its ARNs.\n",
+              json_string_value(region));
+    }
+}
+
 static void print_majority(struct cli *cli, const json_t *group) {
     const int64_t spare = member_int(group, "spare_members");
     char many[COUNT_TEXT];
@@ -201,6 +211,7 @@ static void print_group(struct cli *cli, const json_t *group) {
     if (member_get(group, "handover_failure") != NULL) {
         cli_sentence(cli, "The last switchover had no effect. {handover_failure}", group);
     }
+    print_kept_names(group);
     print_mappings("Key mapping:", member_text(group, "keys"));
     print_mappings("Function mapping:", member_text(group, "functions"));
     print_matches(group);
@@ -353,6 +364,10 @@ static bool has_options(const struct cli *cli) {
            arg_given(cli, "no-automatic") || arg_given(cli, "prefer") || arg_given(cli, "reads");
 }
 
+static bool has_names(const struct cli *cli) {
+    return arg_given(cli, "keep-name") || arg_given(cli, "drop-name");
+}
+
 /* The dry run comes first in any case, because only its answer lists all obstacles. */
 static enum errc change_group(struct cli *cli, const char *operation, json_t **ret,
                               struct err *err) {
@@ -374,7 +389,8 @@ static enum errc change_group(struct cli *cli, const char *operation, json_t **r
     const uint64_t obstacles = (uint64_t)member_int(*ret, "obstacle_count");
 
     /* An older server ignores the members of a request that it does not know. */
-    if (code == OK && has_options(cli) && member_get(*ret, "acks") == NULL) {
+    if (code == OK && ((has_options(cli) && member_get(*ret, "acks") == NULL) ||
+                       (has_names(cli) && member_get(*ret, "kept_names") == NULL))) {
         return err_set(err, ERR_INVALID_REQUEST,
                        "nothing was changed, because the server's release does not know these "
                        "options. Upgrade the region first");
@@ -441,6 +457,13 @@ static void print_update(struct cli *cli, const json_t *answer) {
                      answer);
     } else if (arg_given(cli, "map-key") || arg_given(cli, "map-function")) {
         cli_sentence(cli, "Changed the mappings of the group {group}.", answer);
+    }
+    if (arg_given(cli, "drop-name")) {
+        print(stdout, "The group no longer answers under the name %s.\n",
+              arg_text(cli, "drop-name"));
+    }
+    if (has_names(cli) || arg_given(cli, "remove-region")) {
+        print_kept_names(answer);
     }
     if (has_options(cli)) {
         print(stdout, "Changed the group %s. ", member_text(answer, "group"));
@@ -562,6 +585,11 @@ const struct command failover_group_commands[] = {
                       .member = "add_region", .group = 1),
                   OPT(ARG_REGION, "remove-region", "REGION", "Remove a member",
                       .member = "remove_region", .group = 1),
+                  OPT(ARG_REGION, "drop-name", "REGION",
+                      "Stop answering for a former member's signatures and ARNs",
+                      .member = "drop_name", .group = 4),
+                  OPT(ARG_REGION, "keep-name", "REGION", "Answer for a former member again",
+                      .member = "keep_name", .group = 4),
                   OPT_SWITCH("trust-restarts",
                              "Count a restarted member when a majority has answered it",
                              .member = "trusts_restarts", .group = 3),

@@ -4,7 +4,6 @@
 #ifndef STATE_COMMANDS_SECRET_OPS_H
 #define STATE_COMMANDS_SECRET_OPS_H
 
-#include "base/world.h"
 #include "model/levels.h"
 #include "model/stages.h"
 #include "state/commands/command.pb-c.h"
@@ -83,10 +82,10 @@ static inline bool kept_value_is_in(const Redoubt__Version *version,
 
 /* The restore of a conflict gives its new version a UUID of version 8, which RFC 9562 leaves to
  * private uses. Every member can thus tell that version from one that a client has written. */
-enum { UUID_VERSION_AT = 14, UUID_VERSION_RESTORED = '8' };
+enum { UUID_LEN = 36, UUID_VERSION_AT = 14, UUID_VERSION_RESTORED = '8' };
 
 static inline bool version_is_restored(const Redoubt__Version *version) {
-    return strlen(version->id) == UUID_TEXT - 1 &&
+    return strlen(version->id) == UUID_LEN &&
            version->id[UUID_VERSION_AT] == UUID_VERSION_RESTORED &&
            version->id[UUID_VERSION_AT - 1] == '-';
 }

@@ -90,6 +90,19 @@ Redoubt__GroupMember *group_find_member(const Redoubt__GroupConfig *config, cons
     return NULL;
 }
 
+bool group_keeps_name(const Redoubt__GroupConfig *config, const char *region) {
+    for (size_t i = 0; i < config->n_kept_names; i++) {
+        if (strcmp(config->kept_names[i], region) == 0) {
+            return group_find_member(config, region) == NULL;
+        }
+    }
+    return false;
+}
+
+bool group_has_name(const Redoubt__GroupConfig *config, const char *region) {
+    return group_find_member(config, region) != NULL || group_keeps_name(config, region);
+}
+
 Redoubt__GroupPeer *group_peer(const Redoubt__GroupLog *log, const char *region) {
     for (size_t i = 0; i < log->n_peers; i++) {
         if (strcmp(log->peers[i]->region, region) == 0) {

@@ -32,6 +32,12 @@ Redoubt__GroupPeer *group_peer(const Redoubt__GroupLog *log, const char *region)
 /* `grouped` may be NULL. */
 Redoubt__GroupReplica *grouped_replica(const Redoubt__Grouped *grouped, const char *region);
 
+/* Returns true if `region` has left the group, and the group still answers under its name. */
+bool group_keeps_name(const Redoubt__GroupConfig *config, const char *region);
+/* Returns true for a member and for a kept name. Clients may sign for these regions, and their ARNs
+ * name the group's secrets. */
+bool group_has_name(const Redoubt__GroupConfig *config, const char *region);
+
 /* Returns true if `region` is the primary and knows of no higher epoch. It may still be fenced. */
 bool group_is_led_by(const Redoubt__Group *group, const char *region);
 /* Returns true if `region` is collecting promises in order to take over. */

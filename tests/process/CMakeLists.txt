@@ -103,7 +103,7 @@ needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgres
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
-set(COSTS packages=900 portable=800 console=900 guarantees=400 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
+set(COSTS packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
     crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=130 backup_targets=120 history_members=120
     damaged_stores=110 sick_nodes=110 directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
     canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80

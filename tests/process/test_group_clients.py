@@ -1,228 +1,305 @@
-"""An unchanged SDK uses the secrets of a failover group through any member region, whichever member it signs for.
-
-The tests share one deployment, and the last one destroys its primary region."""
-import concurrent.futures
+"""A client of a failover group keeps its signing region, its ARNs, its page tokens and its cursors, whichever member answers."""
+import http.client
+import http.server
+import itertools
 import json
+import subprocess
+import sys
 import threading
+import time
 
+import botocore.credentials
 import botocore.exceptions
 import pytest
 
 import groups
 import wire
-from cluster import ACCOUNT, REGIONS, eventually
-from groups import EAST, EUROPE, WEST
+from cluster import ACCOUNT, BINARY, REGIONS, eventually
+from feed import Watcher, credentials_of
+from groups import EAST, EUROPE, GROUP, WEST
+from test_group_automatic import both_ways, links
+from test_group_home import OUTSIDE, create_group, deployment, isolate
+
+pytestmark = pytest.mark.simulated
 
 
-def outcome(call, **members):
-    """Returns "ok", or the error's code."""
-    try:
+def code_of(call, **members):
+    with pytest.raises(botocore.exceptions.ClientError) as caught:
         call(**members)
-    except botocore.exceptions.ClientError as error:
-        return error.response["Error"]["Code"]
-    return "ok"
+    return caught.value.response["Error"]["Code"]
 
 
-def answered_by(response):
-    return response["ResponseMetadata"]["HTTPHeaders"].get("x-redoubt-region")
-
-
-def batch_get(cluster, signed, via, ids, **signer):
-    """Debian's boto3 is older than BatchGetSecretValue."""
-    signer = wire.Signer(cluster, region=signed, host="%s:%d" % wire.address(cluster, via), **signer)
-    return wire.call(cluster, "BatchGetSecretValue", {"SecretIdList": ids}, signer=signer, region=via)
-
-
-def wait_everywhere(cluster, name):
-    for client in [cluster.client(region) for region in REGIONS]:
-        eventually(lambda client=client: outcome(client.get_secret_value, SecretId=name) == "ok", what=f"{name} in every member")
-
-
-def user_with(cluster, name, *statements):
-    """Creates a user, and returns the arguments that make a client sign as that user."""
+def create_user(cluster, name, *statements):
     iam = cluster.client(EAST, service="iam")
     iam.create_user(UserName=name)
     iam.put_user_policy(UserName=name, PolicyName="p", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}))
     key = iam.create_access_key(UserName=name)["AccessKey"]
-    signer = {"access_key": key["AccessKeyId"], "secret_key": key["SecretAccessKey"]}
-    for sts in [cluster.client(region, service="sts", **signer) for region in REGIONS]:
-        eventually(lambda sts=sts: outcome(sts.get_caller_identity) == "ok", what=f"{name} in every member")
-    return signer
+    groups.wait_settled(cluster, EAST, "@identities")
+    return key
 
 
-def statement(effect, region, pattern, element="Resource"):
-    return {"Effect": effect, "Action": "secretsmanager:*", element: f"arn:aws:secretsmanager:{region}:{ACCOUNT}:secret:{pattern}"}
+def client_of(cluster, key, region, via):
+    return cluster.client(region, via=via, access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])
 
 
-@pytest.fixture(scope="module")
-def cluster():
-    with groups.deployment() as regions:
-        regions.client(EAST).create_secret(Name="app/db", SecretString="first")
-        wait_everywhere(regions, "app/db")
-        yield regions
+def update(cluster, *options):
+    return groups.command(cluster, WEST, "failover-group", "update", GROUP, *options)
 
 
-@pytest.mark.parametrize("signed, via", [(WEST, WEST), (EUROPE, WEST), (EAST, WEST), (WEST, EAST)])
-def test_a_client_reads_its_writes_through_every_member(cluster, signed, via):
-    client = cluster.client(signed, via=via)
-    name = f"app/{signed}/{via}"
-    created = client.create_secret(Name=name, SecretString="0")
-    assert created["ARN"].startswith(f"arn:aws:secretsmanager:{signed}:") and answered_by(created) == EAST
-    assert not [header for header in created["ResponseMetadata"]["HTTPHeaders"] if header.startswith(("x-redoubt-group", "x-redoubt-replica"))]
-    for value in "123":
-        client.put_secret_value(SecretId=created["ARN"], SecretString=value)
-        read = client.get_secret_value(SecretId=created["ARN"])
-        assert (read["SecretString"], read["ARN"], answered_by(read)) == (value, created["ARN"], via)
-    assert outcome(client.create_secret, Name=name, SecretString="other") == "ResourceExistsException"
-    client.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
-    assert outcome(client.get_secret_value, SecretId=name) in ("ResourceNotFoundException", "InvalidRequestException")
+def lose(cluster, region, survivor=WEST):
+    cluster.kill(region)
+    eventually(lambda: groups.show(cluster, survivor)["primary"] != region, what="another primary")
+    groups.wait_settled(cluster, survivor, without=[region])
 
 
-def test_other_secrets_stay_in_the_signed_region(cluster):
-    created = cluster.client(EUROPE, via=WEST).create_secret(Name="local/europe", SecretString="x")
-    assert answered_by(created) is None
-    assert cluster.client(EUROPE, via=WEST).get_secret_value(SecretId="local/europe")["ARN"] == created["ARN"]
-    assert outcome(cluster.client(WEST).describe_secret, SecretId="local/europe") == "ResourceNotFoundException"
-    assert "local/europe" in [secret["Name"] for secret in cluster.client(EUROPE, via=WEST).list_secrets()["SecretList"]]
+# ---- names ----
+
+def test_clients_of_a_replaced_region_need_no_change():
+    with deployment(regions=(*REGIONS, OUTSIDE), has_faults=False) as cluster:
+        for region in cluster.regions:
+            kms = cluster.client(region, service="kms")
+            kms.create_alias(AliasName="alias/apps", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+        arn, denied = (cluster.client(EAST).create_secret(Name=name, SecretString="old", KmsKeyId="alias/apps")["ARN"] for name in ("app/a", "app/b"))
+        key = create_user(cluster, "app", {"Effect": "Allow", "Action": "*", "Resource": "*"}, {"Effect": "Deny", "Action": "*", "Resource": denied})
+        lose(cluster, EAST)
+        update(cluster, "--add-region", OUTSIDE)
+        assert update(cluster, "--remove-region", EAST)["kept_names"] == [EAST]
+        groups.wait_settled(cluster, WEST)
+
+        def check(via):
+            client = client_of(cluster, key, EAST, via)
+            assert client.put_secret_value(SecretId=arn, SecretString=via)["ARN"] == arn
+            assert client.get_secret_value(SecretId=arn)["SecretString"] == via
+            assert client_of(cluster, key, via, via).get_secret_value(SecretId=arn)["SecretString"] == via
+            created = client.create_secret(Name=f"app/{next(numbers)}", SecretString="new", KmsKeyId="alias/apps")["ARN"]
+            assert f":{EAST}:" in created
+            assert {arn, created} <= {row["ARN"] for row in client.list_secrets(Filters=[{"Key": "name", "Values": ["app/"]}])["SecretList"]}
+            assert code_of(client.get_secret_value, SecretId="app/none") == "ResourceNotFoundException"
+            assert code_of(client_of(cluster, key, via, via).get_secret_value, SecretId="app/b") == "AccessDeniedException"
+        numbers = itertools.count()
+        for via in (WEST, EUROPE, OUTSIDE):
+            check(via)
+        cluster.start(EAST)  # its outdated copies must not answer
+        check(OUTSIDE)
+        cluster.kill(EAST)
+        groups.wait_settled(cluster, WEST, "@identities", without=[EAST])
+        assert groups.run(cluster, OUTSIDE, "region", "remove", EAST, "--force").returncode == 0
+        check(OUTSIDE)
+
+        assert update(cluster, "--drop-name", EAST)["kept_names"] == []
+        groups.wait_settled(cluster, WEST)
+        assert code_of(cluster.client(WEST).get_secret_value, SecretId=arn) == "ResourceNotFoundException"
+        assert "is not a former member" in groups.run(cluster, WEST, "failover-group", "update", GROUP, "--keep-name", EUROPE).stderr
+        update(cluster, "--keep-name", EAST)
+        assert cluster.client(WEST).get_secret_value(SecretId=arn)["SecretString"] == OUTSIDE
+        assert f"former member {EAST}" in groups.run(cluster, WEST, "failover-group", "show", GROUP).stdout
 
 
-def test_both_audit_trails_name_the_caller_of_a_forwarded_write(cluster):
-    client = cluster.client(WEST, **user_with(cluster, "writer", statement("Allow", WEST, "app/db-*")))
-    request_id = client.tag_resource(SecretId="app/db", Tags=[{"Key": "k", "Value": "v"}])["ResponseMetadata"]["RequestId"]
-    assert outcome(client.tag_resource, SecretId="app/other", Tags=[{"Key": "k", "Value": "v"}]) == "AccessDeniedException"
+# ---- page tokens ----
 
-    def both_records(region):
-        lines = groups.run(cluster, region, "audit", "search", "--event", "TagResource").stdout.splitlines()
-        return len(lines) >= 2 and sorted(map(json.loads, lines), key=lambda record: "errorCode" in record)
-    for region in (WEST, EAST):
-        done, refused = eventually(lambda region=region: both_records(region), every=0.05, what=f"the audit records in {region}")
-        assert done["requestID"] == request_id and "errorCode" not in done and refused["errorCode"] == "AccessDenied"
-        assert done["userIdentity"]["arn"] == refused["userIdentity"]["arn"] == f"arn:aws:iam::{ACCOUNT}:user/writer"
-        assert done.get("additionalEventData") == ({"forwardedToRegion": EAST} if region == WEST else None)
+def test_a_list_continues_in_every_member():
+    """The members get the secrets in different orders, because EUROPE is cut off while the oldest ones change."""
+    with deployment() as cluster:
+        east, names = cluster.client(EAST), [f"app/list/{number * 7 % 12}" for number in range(12)]
+        isolate(cluster, EUROPE)
+        for name in names:
+            east.create_secret(Name=name, SecretString="first")
+        for name in reversed(names[:6]):
+            east.put_secret_value(SecretId=name, SecretString="second")
+        versions = [east.put_secret_value(SecretId="app/db", SecretString=str(number))["VersionId"] for number in range(6)]
+        cluster.spoil({})
+        groups.wait_settled(cluster, EAST)
+        filters = [{"Key": "name", "Values": ["app/list/"]}]
 
+        def ask(operation, via, **members):
+            """Debian's boto3 does not know SortBy."""
+            return wire.call(cluster, operation, {"MaxResults": 2, **members}, signer=wire.Signer(cluster, region=EAST), region=via).json
 
-def test_policies_decide_by_the_arn_of_the_signing_region(cluster):
-    signer = user_with(cluster, "western", statement("Allow", WEST, "app/*"), statement("Deny", WEST, "app/*", "NotResource"))
-    for signed, via, expected in [(WEST, EUROPE, "ok"), (EUROPE, WEST, "AccessDeniedException"), (EAST, EAST, "AccessDeniedException")]:
-        client = cluster.client(signed, via=via, **signer)
-        assert outcome(client.get_secret_value, SecretId="app/db") == expected
-        assert outcome(client.update_secret, SecretId="app/db", Description="changed") == expected
-
-
-def test_a_deny_in_one_member_holds_in_all(cluster):
-    signer = user_with(cluster, "denied", statement("Allow", "*", "*"), statement("Deny", EUROPE, "app/d*"), statement("Deny", EUROPE, "local/*"),
-                       {"Effect": "Allow", "Action": "secretsmanager:BatchGetSecretValue", "Resource": "*"})
-    for region in REGIONS:
-        client = cluster.client(region, **signer)
-        assert outcome(client.get_secret_value, SecretId="app/db") == "AccessDeniedException"
-        assert outcome(client.put_secret_value, SecretId="app/db", SecretString="x") == "AccessDeniedException"
-        assert outcome(client.create_secret, Name="app/denied") == "AccessDeniedException"
-        assert [error["ErrorCode"] for error in batch_get(cluster, region, region, ["app/db"], **signer).json["Errors"]] == ["AccessDeniedException"]
-    west = cluster.client(WEST, **signer)
-    assert outcome(west.create_secret, Name="app/allowed") == outcome(west.create_secret, Name="local/west") == "ok"
-
-
-def test_a_deny_may_name_the_secret_in_a_condition(cluster):
-    def deny(operator, region):
-        arn = statement("Deny", region, "app/db-*")["Resource"]
-        return {**statement("Deny", "*", "*"), "Condition": {operator: {"secretsmanager:SecretId": arn}}}
-    named = user_with(cluster, "named", statement("Allow", "*", "*"), deny("ArnLike", EUROPE))
-    excepted = user_with(cluster, "excepted", statement("Allow", "*", "*"), deny("ArnNotLike", WEST))
-    for region in REGIONS:
-        assert outcome(cluster.client(region, **named).get_secret_value, SecretId="app/db") == "AccessDeniedException"
-        expected = "ok" if region == WEST else "AccessDeniedException"
-        assert outcome(cluster.client(region, **excepted).get_secret_value, SecretId="app/db") == expected
+        def walk(operation, member, field, vias, first=None, **members):
+            found, page = [], first or {}
+            for via in itertools.cycle(vias):
+                found += [row[field] for row in page.get(member, [])]
+                if page and "NextToken" not in page:
+                    return found
+                token = {"NextToken": page["NextToken"]} if page else {}
+                page = ask(operation, via, **token, **members)
+                assert member in page, page
+        assert set(walk("ListSecretVersionIds", "Versions", "VersionId", REGIONS, SecretId="app/db", IncludeDeprecated=True)) > set(versions)
+        queries = [{"SortBy": order, "SortOrder": direction, "Filters": filters} for direction in ("asc", "desc")
+                   for order in ("created-date", "last-changed-date", "last-accessed-date", "name")]
+        expected = [walk("ListSecrets", "SecretList", "Name", [EAST], **query) for query in queries]
+        assert expected[0] == names and all(sorted(found) == sorted(names) for found in expected)
+        firsts = [ask("ListSecrets", EAST, **query) for query in queries]
+        lose(cluster, EAST)
+        assert [walk("ListSecrets", "SecretList", "Name", (EUROPE, WEST), first, **query) for first, query in zip(firsts, queries)] == expected
+        assert ask("ListSecrets", WEST, NextToken=firsts[0]["NextToken"], **queries[1])["__type"] == "InvalidNextTokenException"
 
 
-def test_the_primary_evaluates_the_key_that_a_forwarded_write_names(cluster):
-    keys = {region: cluster.client(region, service="kms").create_key()["KeyMetadata"] for region in REGIONS}
-    mapping = ",".join(f"{region}={key['Arn']}" for region, key in keys.items())
-    groups.command(cluster, EAST, "failover-group", "update", groups.GROUP, "--map-key", mapping)
-    with_key = {"Condition": {"ArnEquals": {"secretsmanager:KmsKeyArn": keys[WEST]["Arn"]}}}
-    client = cluster.client(WEST, **user_with(cluster, "keyed", {"Effect": "Allow", "Action": "kms:*", "Resource": "*"},
-                                              {**statement("Allow", WEST, "app/key/*"), **with_key}, statement("Allow", WEST, "app/no-key/*"),
-                                              {**statement("Deny", WEST, "app/no-key/*"), **with_key}))
-    for form in ("Arn", "KeyId"):
-        assert outcome(client.create_secret, Name=f"app/key/{form}", KmsKeyId=keys[WEST][form]) == "ok"
-        assert outcome(client.create_secret, Name=f"app/no-key/{form}", KmsKeyId=keys[WEST][form]) == "AccessDeniedException"
-    for region, key in keys.items():
-        cluster.client(region, service="kms").create_alias(AliasName="alias/denied", TargetKeyId=key["KeyId"])
-    assert outcome(client.create_secret, Name="app/no-key/alias", KmsKeyId="alias/denied") == "AccessDeniedException"
-    others = {"Condition": {"ArnNotEquals": {"secretsmanager:KmsKeyArn": [key["Arn"] for key in keys.values()]}}}
-    client = cluster.client(WEST, **user_with(cluster, "listed", {"Effect": "Allow", "Action": "kms:*", "Resource": "*"},
-                                              statement("Allow", WEST, "app/key/*"), {**statement("Deny", WEST, "app/key/*"), **others}))
-    assert outcome(client.create_secret, Name="app/key/alias", KmsKeyId="alias/denied") == "ok"
+# ---- cursors ----
+
+class Roamer(Watcher):
+    """A watcher behind a load balancer."""
+
+    def __init__(self, cluster, credentials=None, via=EAST, **selection):
+        super().__init__(cluster.endpoint(via), EAST, credentials or botocore.credentials.Credentials(cluster.access_key, cluster.secret_key),
+                         **selection)
+        self.cluster = cluster
+        assert self.poll() == "reset"
+
+    def at(self, member, wait=0):
+        self.endpoint = self.cluster.endpoint(member)
+        return self.poll(wait)
 
 
-def test_a_member_does_not_deny_a_secret_that_it_could_not_store(cluster):
-    keys = {}
-    for region in REGIONS:
-        kms = cluster.client(region, service="kms")
-        keys[region] = kms.create_key()["KeyMetadata"]["KeyId"]
-        kms.create_alias(AliasName="alias/apps", TargetKeyId=keys[region])
-    west, west_kms = cluster.client(WEST), cluster.client(WEST, service="kms")
-    west_kms.disable_key(KeyId=keys[WEST])
-    created = cluster.client(EAST, via=WEST).create_secret(Name="app/keyed", SecretString="x", KmsKeyId="alias/apps")
-    assert created["ResponseMetadata"]["HTTPHeaders"]["x-redoubt-replica"] == "behind"
-
-    assert outcome(west.get_secret_value, SecretId="app/keyed") == outcome(west.list_secrets) == "ServiceUnavailable"
-    assert [secret["Name"] for secret in west.list_secrets(Filters=[{"Key": "name", "Values": ["app/db"]}])["SecretList"]] == ["app/db"]
-    assert answered_by(cluster.client(EAST, via=WEST).get_secret_value(SecretId="app/keyed")) == EAST
-    west_kms.enable_key(KeyId=keys[WEST])
-    wait_everywhere(cluster, "app/keyed")
-    groups.wait_settled(cluster, EAST)
-
-
-def test_no_call_fails_during_switchovers(cluster):
-    is_over = threading.Event()
-
-    def write(client, name):
-        client.create_secret(Name=name, SecretString="0")
-        primaries = []
-        for count in range(1, 10**6):
-            is_last = is_over.is_set()
-            primaries.append(answered_by(client.put_secret_value(SecretId=name, SecretString=str(count))))
-            assert client.get_secret_value(SecretId=name)["SecretString"] == str(count)
-            if is_last:
-                break
-            is_over.wait(0.02)
-        return primaries
-
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        writers = [pool.submit(write, cluster.client(EAST, via=via), f"app/writer/{via}") for via in REGIONS]
+def remove(client, name):
+    def is_gone():
         try:
-            groups.switchover(cluster, WEST)
-            assert answered_by(cluster.client(EUROPE).put_secret_value(SecretId="app/db", SecretString="second")) == WEST
-            groups.switchover(cluster, EAST)
-        finally:
-            is_over.set()
-        assert [writer.result()[-1] for writer in writers] == [EAST] * len(REGIONS)
+            client.describe_secret(SecretId=name)
+        except client.exceptions.ResourceNotFoundException:
+            return True
+    client.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
+    eventually(is_gone, what=f"the removal of {name}")
 
 
-def test_a_member_answers_for_a_dead_member(cluster):
-    client = cluster.client(EAST, via=WEST)
-    arn = client.create_secret(Name="app/survivor", SecretString="before")["ARN"]
-    wait_everywhere(cluster, "app/survivor")
-    cluster.kill(EAST)
+def test_a_watch_continues_in_every_member():
+    with deployment() as cluster:
+        east = cluster.client(EAST)
+        made = {name: east.create_secret(Name=f"app/{name}", SecretString="first") for name in ("tagged", "back", "scheduled", "removed", "again")}
+        east.put_secret_value(SecretId="app/back", SecretString="second")
+        key = create_user(cluster, "app", {"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": "*"})
+        prefix, listed = Roamer(cluster, Prefix="app/"), Roamer(cluster, SecretIdList=[made["again"]["ARN"], "app/db"])
+        reader = Roamer(cluster, credentials_of(key), SecretIdList=["app/tagged", "app/back"])
+        groups.wait_settled(cluster, EAST)
+        assert [prefix.at(member) for member in (WEST, EUROPE, EAST, WEST)] == [{}] * 4 and prefix.response["Roaming"]
 
-    assert client.get_secret_value(SecretId=arn)["SecretString"] == "before"
-    assert [value["ARN"] for value in batch_get(cluster, EAST, WEST, [arn]).json["SecretValues"]] == [arn]
-    ssm = cluster.client(EAST, via=WEST, service="ssm")
-    assert ssm.get_parameter(Name="/aws/reference/secretsmanager/app/survivor", WithDecryption=True)["Parameter"]["ARN"] == arn
-    assert outcome(ssm.get_parameters, Names=["/aws/reference/secretsmanager/local/own"], WithDecryption=True) == "ServiceUnavailable"
-    listed = client.list_secrets(Filters=[{"Key": "name", "Values": ["app/surv"]}])
-    assert [secret["ARN"] for secret in listed["SecretList"]] == [arn] and answered_by(listed) == WEST
-    assert outcome(client.get_secret_value, SecretId="app/missing") == "ResourceNotFoundException"
-    assert answered_by(cluster.client(EAST, via=WEST, service="sts").get_caller_identity()) == WEST
-    assert outcome(cluster.client(EAST, via=WEST, secret_key="x" * 40).get_secret_value, SecretId=arn) == "InvalidSignatureException"
+        east.put_secret_value(SecretId="app/db", SecretString="second")
+        for name in ("app/db", "app/tagged"):
+            east.tag_resource(SecretId=name, Tags=[{"Key": "team", "Value": "a"}])
+        east.update_secret_version_stage(SecretId="app/back", VersionStage="AWSCURRENT", MoveToVersionId=made["back"]["VersionId"],
+                                         RemoveFromVersionId=east.get_secret_value(SecretId="app/back")["VersionId"])
+        east.delete_secret(SecretId="app/scheduled")
+        for name in ("app/removed", "app/again"):
+            remove(east, name)
+        east.create_secret(Name="app/again", SecretString="another secret")
+        groups.wait_settled(cluster, EAST)
+        assert prefix.at(EUROPE) == {"app/db": "Value", "app/tagged": "Metadata", "app/back": "Value", "app/scheduled": "Deleted",
+                                     "app/removed": "Deleted", "app/again": "Value"}
+        assert listed.at(WEST) == {made["again"]["ARN"]: "Deleted", "app/db": "Value"}
+        assert reader.at(WEST) == {"app/back": "Value"}
+        assert [watcher.at(EAST) for watcher in (prefix, listed, reader)] == [{}] * 3
 
-    # The group does not cover these calls, although the receiving region has a secret named local/own.
-    cluster.client(WEST).create_secret(Name="local/own", SecretString="x")
-    assert outcome(client.get_secret_value, SecretId="local/own") == "ServiceUnavailable"
-    assert batch_get(cluster, EAST, WEST, [arn, "local/own"]).code == "ServiceUnavailable"
-    assert outcome(client.list_secrets) == outcome(client.list_secrets, Filters=[{"Key": "name", "Values": ["ap"]}]) == "ServiceUnavailable"
+        # A member that is behind the cursor waits.
+        cluster.spoil(links(*both_ways((EAST, EUROPE)), cut=True))
+        east.put_secret_value(SecretId="app/db", SecretString="third")
+        assert [prefix.at(WEST, 5), prefix.at(EUROPE, 1), prefix.at(WEST)] == [{"app/db": "Value"}, {}, {}]
+        cluster.spoil({})
 
-    groups.failover(cluster, EUROPE)
-    groups.wait_settled(cluster, EUROPE, without=[EAST])
-    assert answered_by(client.put_secret_value(SecretId=arn, SecretString="after")) == EUROPE
-    assert client.get_secret_value(SecretId=arn)["SecretString"] == "after"
+        east.put_secret_value(SecretId="app/back", SecretString="before the loss")
+        assert listed.at(EAST) == {"app/db": "Value"}
+        lose(cluster, EAST)
+        cluster.client(WEST).put_secret_value(SecretId="app/db", SecretString="after the loss")
+        groups.wait_settled(cluster, WEST, without=[EAST])
+        assert prefix.at(EUROPE) == {"app/back": "Value", "app/db": "Value"}
+        assert listed.at(WEST) == {"app/db": "Value"}
+
+
+def test_a_watcher_gets_many_changes_from_several_members():
+    with deployment(()) as cluster:
+        east, watcher, names = cluster.client(EAST), Roamer(cluster, Prefix="app/"), [f"app/{number}" for number in range(230)]
+        for name in names:
+            east.create_secret(Name=name, SecretString="first")
+        east.tag_resource(SecretId=names[0], Tags=[{"Key": "team", "Value": "a"}])
+        groups.wait_settled(cluster, EAST)
+        first, second = watcher.at(WEST), watcher.at(EUROPE)
+        assert first and second and first | second == dict.fromkeys(names, "Value") and watcher.at(EAST) == {}
+
+
+def test_a_member_resets_a_watcher_if_it_cannot_tell_what_has_changed():
+    with deployment(None, regions=(*REGIONS, OUTSIDE)) as cluster:
+        east = cluster.client(EAST)
+        cluster.client(OUTSIDE).create_secret(Name="app/foreign", SecretString="first", AddReplicaRegions=[{"Region": EUROPE}])
+        cluster.wait_idle()
+        create_group(cluster, ())
+        east.create_secret(Name="app/tagged", SecretString="first", Tags=[{"Key": "team", "Value": "a"}])
+        key = create_user(cluster, "app", {"Effect": "Allow", "Action": "secretsmanager:ListSecrets", "Resource": "*"},
+                          {"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": f"arn:aws:secretsmanager:*:{ACCOUNT}:secret:*",
+                           "Condition": {"StringEquals": {"aws:ResourceTag/team": "a"}}})
+        by_tag = Roamer(cluster, credentials_of(key), Prefix="app/")
+        remove(east, "app/tagged")
+        groups.wait_settled(cluster, EAST)
+        assert by_tag.at(WEST) == "reset", "only the removed secret's tags had shown it"
+
+        watcher = Roamer(cluster, Prefix="app/d")
+        isolate(cluster, EAST)
+        east.put_secret_value(SecretId="app/db", SecretString="lost")
+        assert watcher.at(EAST) == {"app/db": "Value"}
+        cluster.kill(EAST)
+        groups.failover(cluster, WEST)
+        assert watcher.at(WEST) == "reset", "the failover has lost a change that the watcher has seen"
+
+        assert [watcher.at(EUROPE), watcher.at(WEST)] == [{}, {}]
+        whole = Roamer(cluster, via=WEST, Prefix="app/")
+        assert whole.at(EUROPE) == "reset", "only that member has the replica from outside the group"
+
+
+def open_balancer(cluster):
+    """Returns a server that sends watches to EAST and WEST in turn, and all other requests to EUROPE."""
+    watching = itertools.cycle((EAST, WEST))
+
+    class Relay(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            member = next(watching) if self.headers.get("X-Amz-Target", "").endswith("WatchSecrets") else EUROPE
+            connection = http.client.HTTPConnection(*wire.address(cluster, member))
+            connection.request(self.command, self.path, self.rfile.read(int(self.headers.get("Content-Length", 0))), dict(self.headers))
+            answer = connection.getresponse()
+            self.send_response(answer.status)
+            self.end_headers()
+            self.wfile.write(answer.read())
+            connection.close()
+        do_GET = do_POST
+
+        def log_message(self, *arguments):
+            pass
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return server
+
+
+def test_a_program_gets_a_change_that_its_first_read_has_missed(tmp_path):
+    with deployment(()) as cluster, open_balancer(cluster) as balancer:
+        seen = tmp_path / "seen"
+        program = f"import os, time; open({str(seen)!r}, 'w').write(os.environ['VALUE']); time.sleep(600)"
+        command = [BINARY, "run", "--watch", "--endpoint", f"http://127.0.0.1:{balancer.server_port}", "--env", "VALUE=app/db", "--"]
+        with subprocess.Popen([*command, sys.executable, "-c", program], env=cluster.environment()) as running:
+            try:
+                eventually(lambda: seen.exists() and seen.read_text() == "first")
+                time.sleep(2)
+                isolate(cluster, EUROPE)
+                cluster.client(EAST).put_secret_value(SecretId="app/db", SecretString="second")
+                time.sleep(1)
+                assert seen.read_text() == "first"
+                cluster.spoil({})
+                eventually(lambda: seen.read_text() == "second", what="the new value in the program")
+            finally:
+                running.kill()
+
+
+# ---- KMS keys ----
+
+def test_a_key_that_no_majority_has_is_refused_before_the_write():
+    with deployment(has_faults=False) as cluster:
+        east, kms = cluster.client(EAST), cluster.client(EAST, service="kms")
+        key = kms.create_key()["KeyMetadata"]["Arn"]
+        kms.create_alias(AliasName="alias/local", TargetKeyId=key)
+        for name in (key, "alias/local", kms.create_key(MultiRegion=True)["KeyMetadata"]["KeyId"]):
+            assert code_of(east.create_secret, Name="app/keyed", SecretString="first", KmsKeyId=name) == "InvalidParameterException"
+            assert code_of(east.update_secret, SecretId="app/db", KmsKeyId=name) == "InvalidParameterException"
+        assert code_of(east.describe_secret, SecretId="app/keyed") == "ResourceNotFoundException"
+        assert "KmsKeyId" not in east.describe_secret(SecretId="app/db")
+        assert groups.run(cluster, EAST, "failover-group", "test", GROUP).returncode == 0
+
+        others = {region: cluster.client(region, service="kms").create_key()["KeyMetadata"]["KeyId"] for region in (WEST, EUROPE)}
+        update(cluster, "--map-key", ",".join(f"{region}={name}" for region, name in {EAST: "alias/local", **others}.items()))
+        east.create_secret(Name="app/keyed", SecretString="first", KmsKeyId=key)
+        lose(cluster, EAST)
+        assert cluster.client(EUROPE).get_secret_value(SecretId="app/keyed")["SecretString"] == "first"

@@ -37,6 +37,7 @@ class Fact:
         self.verified = 0  # the last state that all members have shown
         self.witnesses = {}  # each region, and the latest state that it has shown
         self.n_tries = 0  # the tries that the last call took
+        self.circumstances = set()  # words for known.py
         self.is_retired = False  # a fact that has been violated is not checked again
         world.facts.append(self)
 
@@ -96,7 +97,9 @@ class Secret(Fact):
     def put(self):
         value = self.next_value()
         action = self.world.rng.choice(("PutSecretValue", "UpdateSecret"))
+        began = time.monotonic()
         self.change(value, action, SecretId=self.id, SecretString=value, ClientRequestToken=token())
+        self.world.writes.append((self.name, began, time.monotonic()))
 
     def observe(self, client):
         answer = client.call("GetSecretValue", SecretId=self.id)

@@ -18,15 +18,12 @@ class Known:
         return violation["check"] in self.checks.split() and all(map(holds, self.circumstances.split()))
 
 
-IDENTITIES = "identity-kept identity-writes"
 # The first row that fits explains a violation, so the narrower rows come first.
 KNOWN = [
-    Known("replaced-region", "Clients that sign for a region fail after that region has been replaced.",
-          f"writes secret-kept key-calls {IDENTITIES}", "signing-region-removed", (90, 97)),
-    Known("tokens", "A page token or a cursor works only in the member that issued it.",
-          "token", "other-member", (46, 16)),
     Known("not-current", "A member that is cut off does not tell balancers.",
           "current", "", (24, 14)),
+    Known("unconfirmed-role", "A former home that is cut off issues sessions for a role that no majority has, and that is then created again.",
+          "identity-kept", "role-created-again wrong-state home-moved", (114,)),
     Known("key-calls", "KMS calls fail while the region for which they are signed is away.",
           "key-calls", "signing-region-away", (46, 24)),
     Known("wrong-clock", "A member passes on the refusals of a signing region whose clock is wrong.",

@@ -106,6 +106,8 @@ def roles(world):
     session = Access(world, name)
     trust = policy("Allow", "sts:AssumeRole", **ANYBODY)
     session.call("iam:CreateRole", done_if=["EntityAlreadyExists"], RoleName=name, AssumeRolePolicyDocument=trust)
+    if session.n_tries > 1:
+        session.circumstances.add("role-created-again")
     session.call("iam:PutRolePolicy", RoleName=name, PolicyName="read", PolicyDocument=READ)
     session.grant("sts:AssumeRole", client=world.reader, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{name}", RoleSessionName="world")
     rest(world, 6)
@@ -211,28 +213,42 @@ def rotation(world):
 
 # ---- tokens and cursors ----
 
-def compare_members(first, second):
-    return ["other-member"] * (first.region != second.region)
-
-
 def pages(world):
     rest(world, 3)
     action, members = world.rng.choice((("ListSecrets", {"Filters": [{"Key": "name", "Values": ["app/"]}]}),
                                         ("ListSecretVersionIds", {"SecretId": CANARY, "IncludeDeprecated": True})))
-    page = world.client.call(action, MaxResults=2, **members)
+    page, names = world.client.call(action, MaxResults=2, **members), []
     while page.is_ok and "NextToken" in page.members:
+        names += [row["ARN"].rpartition(":")[2] for row in page.members.get("SecretList", ())]
         former, page = page, world.client.call(action, MaxResults=2, NextToken=page["NextToken"], **members)
         if page.code == "InvalidNextTokenException":
-            world.report("token", f"{action} got a token from {former.node}, and then {page}", compare_members(former, page))
+            world.report("token", f"{action} got a token from {former.node}, and then {page}")
+    if len(set(names)) < len(names):
+        world.report("token", f"the pages of a list have repeated a secret: {names}")
+
+
+def find_missed_write(world, events):
+    """Returns a secret whose new value has had neither an event nor a reset, although all members have had it for a while."""
+    settled = time.monotonic() - 8
+    missed = (name for name, began, ended in world.writes if ended < settled and max(events.get(name, 0), events["reset"]) < began)
+    return next(missed, None) if world.is_calm_since(settled) else None
 
 
 def feed(world):
     """Follows the change feed. A cursor may be reset only if a fault has occurred since the cursor was issued."""
     former, issued = world.client.call("WatchSecrets", Prefix="app/"), time.monotonic()
+    events = {"reset": issued}  # the time of the latest event for each secret
     while former.is_ok:
         rest(world, 0.5)
         began, answer = time.monotonic(), world.client.call("WatchSecrets", Prefix="app/", Cursor=former["Cursor"], WaitSeconds=5)
-        if answer.is_ok and answer["Reset"] and world.is_calm_since(issued) and "local-key" not in world.circumstances:
-            world.report("token", f"a cursor of {former.node} was reset by {answer.node}", compare_members(former, answer))
+        if answer.is_unavailable:
+            continue
+        if answer.is_ok:
+            events |= dict.fromkeys(["reset"] * answer["Reset"] + [change["SecretId"] for change in answer["Changes"]], time.monotonic())
+            if answer["Reset"] and world.is_calm_since(issued):
+                world.report("token", f"a cursor of {former.node} was reset by {answer.node}")
+            if name := find_missed_write(world, events):
+                world.report("event", f"the change feed has not reported the latest value of {name}")
+                raise Abandoned
         former, issued = answer, began
     rest(world, 1)

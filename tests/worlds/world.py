@@ -42,6 +42,7 @@ class World:
         self.rng = random.Random(self.nemesis_rng.random())
         self.plan = plan.choose(seed, self.nemesis_rng)
         self.lines, self.violations, self.facts, self.circumstances = [], [], [], {self.plan.mode}
+        self.writes = []  # the name of each acknowledged new value, with the times at which its write began and ended
         self.last_key_time = self.calm_since = None
         self.trace(str(self.plan))
         self.functions = Functions().open(poll_interval=3600)
@@ -76,7 +77,7 @@ class World:
             fact.is_retired = True
             present = {"seen-by-majority": fact.was_seen_by_majority(), "keyed": fact.is_keyed, "unanswered": state is None,
                        "wrong-state": state is not None}
-            self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [word for word, is_true in present.items() if is_true])
+            self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [*fact.circumstances, *(word for word, is_true in present.items() if is_true)])
 
     def note_going_back(self, how, moment):
         self.circumstances.add(how)

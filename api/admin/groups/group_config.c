@@ -1,5 +1,7 @@
 /* Creates, updates and deletes failover groups (docs/failover-groups.md). */
 #include "api/admin/groups/group_checks.h"
+#include "api/admin/groups/group_mappings.h"
+#include "api/admin/groups/group_names.h"
 #include "api/admin/groups/group_options.h"
 #include "api/admin_effects.h"
 #include "model/secret_id.h"
@@ -11,8 +13,7 @@ enum {
     MAJORITY_WAIT_MS = 20 * 1000, /* leaves time for two surveys within LIMIT_ADMIN_MS */
 };
 
-/* `regions` is "A,B,C". A mapping is "REGION=NAME,REGION=NAME", and spaces separate mappings. In
- * an update, a mapping replaces those with which it shares a pair. A single pair only removes. */
+/* `regions` is "A,B,C". group_mappings.h describes the mappings. */
 #define MAPPINGS_IN(X)                                                                             \
     IN_TEXT(X, keys, F_NONE, MAPPINGS_TEXT) IN_TEXT(X, functions, F_NONE, MAPPINGS_TEXT)
 #define NEW_IN(X)                                                                                  \
@@ -21,15 +22,18 @@ enum {
 #define MEMBER_IN(X)                                                                               \
     IN_TEXT(X, add_region, F_NONE, LIMIT_REGION_NAME)                                              \
     IN_TEXT(X, remove_region, F_NONE, LIMIT_REGION_NAME)
+#define NAMES_IN(X)                                                                                \
+    IN_TEXT(X, keep_name, F_NONE, LIMIT_REGION_NAME)                                               \
+    IN_TEXT(X, drop_name, F_NONE, LIMIT_REGION_NAME)
 #define RESTARTS_IN(X)                                                                             \
     X(BOOL, trusts_restarts, "trusts_restarts", F_KEEPS_FALSE, 0, SHAPE_NO_MAX, NULL)
 #define CREATE_IN(X)                                                                               \
     IN_GROUP(X, F_REQ) NEW_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
 #define UPDATE_IN(X)                                                                               \
     IN_GROUP(X, F_REQ)                                                                             \
-    MEMBER_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) RESTARTS_IN(X) IN_HOW(X, F_NONE)
+    MEMBER_IN(X) NAMES_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) RESTARTS_IN(X) IN_HOW(X, F_NONE)
 #define DELETE_IN(X) IN_GROUP(X, F_REQ) IN_FORCE(X)
-#define IN(X)        CREATE_IN(X) MEMBER_IN(X) RESTARTS_IN(X) IN_FORCE(X)
+#define IN(X)        CREATE_IN(X) MEMBER_IN(X) NAMES_IN(X) RESTARTS_IN(X) IN_FORCE(X)
 DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(create, CREATE_IN)
 OP_IN_SUBSET(update, UPDATE_IN)
@@ -46,7 +50,7 @@ OP_IN_SUBSET(delete, DELETE_IN)
     OUT_MEMBER(X, BOOL, is_partial)                                                                \
     OUT_MEMBER(X, INT, obstacle_count)                                                             \
     OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
-    GROUP_OPTIONS_OUT(X) OUT_MEMBER(X, STRS, turned_off)
+    GROUP_OPTIONS_OUT(X) GROUP_NAMES_OUT(X) OUT_MEMBER(X, STRS, turned_off)
 #define DELETED_OUT(X) NAMED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
 #define OUT(X)         CHANGED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
 DECLARE_SHAPE_STRUCT(out, OUT)
@@ -116,131 +120,6 @@ static enum errc add_member(struct task *task, Redoubt__GroupConfig *config, con
     return OK;
 }
 
-static const Redoubt__RegionalName *name_in(const Redoubt__GroupMapping *mapping,
-                                            const char *region) {
-    for (size_t i = 0; i < mapping->n_names; i++) {
-        if (strcmp(mapping->names[i]->region, region) == 0) {
-            return mapping->names[i];
-        }
-    }
-    return NULL;
-}
-
-/* Splits `text` in place. */
-static enum errc read_mapping(struct task *task, const Redoubt__GroupConfig *config, char *text,
-                              Redoubt__GroupMapping **ret) {
-    struct {
-        Redoubt__GroupMapping mapping;
-        Redoubt__RegionalName names[LIMIT_GROUP_MEMBERS], *pointers[LIMIT_GROUP_MEMBERS];
-    } *room = arena_alloc(task->arena, sizeof(*room));
-
-    if (room == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    redoubt__group_mapping__init(&room->mapping);
-    room->mapping.names = room->pointers;
-    for (char *name = strsep(&text, ","); name != NULL; name = strsep(&text, ",")) {
-        char *region = strsep(&name, "=");
-
-        if (name == NULL || name[0] == '\0' || strlen(name) > LIMIT_GROUP_MAPPED_NAME ||
-            group_find_member(config, region) == NULL || name_in(&room->mapping, region) != NULL) {
-            return err_set(task->err, ERR_INVALID_PARAMETER,
-                           "A mapping is invalid at \"%s\". Write it as REGION=NAME,REGION=NAME, "
-                           "and name each member of the group at most once.",
-                           region);
-        }
-        Redoubt__RegionalName *item = &room->names[room->mapping.n_names];
-        redoubt__regional_name__init(item);
-        item->region = region;
-        item->name = name;
-        room->pointers[room->mapping.n_names++] = item;
-    }
-    *ret = &room->mapping;
-    return OK;
-}
-
-static bool mappings_intersect(const Redoubt__GroupMapping *a, const Redoubt__GroupMapping *b) {
-    for (size_t i = 0; i < a->n_names; i++) {
-        const Redoubt__RegionalName *other = name_in(b, a->names[i]->region);
-
-        if (other != NULL && strcmp(other->name, a->names[i]->name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static enum errc merge_mappings(struct task *task, const Redoubt__GroupConfig *config,
-                                const char *given, Redoubt__GroupMapping **items, size_t *n) {
-    char *text = arena_strdup(task->arena, given);
-
-    for (char *word = strsep(&text, " "); word != NULL; word = strsep(&text, " ")) {
-        Redoubt__GroupMapping *mapping = NULL;
-        const enum errc code = word[0] != '\0' ? read_mapping(task, config, word, &mapping) : OK;
-        const size_t before = *n;
-
-        if (code != OK) {
-            return code;
-        }
-        if (mapping == NULL) {
-            continue;
-        }
-        *n = 0;
-        for (size_t i = 0; i < before; i++) {
-            if (!mappings_intersect(mapping, items[i])) {
-                items[(*n)++] = items[i];
-            }
-        }
-        if (mapping->n_names == 1 && *n == before) {
-            return err_set(task->err, ERR_INVALID_PARAMETER,
-                           "No mapping has %s=%s. A new mapping needs at least two regions.",
-                           mapping->names[0]->region, mapping->names[0]->name);
-        }
-        if (*n == LIMIT_GROUP_MAPPINGS) {
-            return err_set(task->err, ERR_LIMIT_EXCEEDED,
-                           "A failover group maps at most %d keys and as many functions. Use the "
-                           "same aliases and names in all regions instead.",
-                           LIMIT_GROUP_MAPPINGS);
-        }
-        if (mapping->n_names > 1) {
-            items[(*n)++] = mapping;
-        }
-    }
-    return op_done(task->context);
-}
-
-static enum errc merge_all_mappings(struct task *task, Redoubt__GroupConfig *config) {
-    const struct in *in = task->in;
-    const enum errc code = merge_mappings(task, config, in->keys, config->keys, &config->n_keys);
-
-    return code == OK ? merge_mappings(task, config, in->functions, config->functions,
-                                       &config->n_functions)
-                      : code;
-}
-
-/* Removes a region from the mappings, and drops the mappings that then have a single name. */
-static void unmap_region(struct task *task, const char *region, Redoubt__GroupMapping **items,
-                         size_t *n) {
-    const size_t before = *n;
-
-    *n = 0;
-    for (size_t i = 0; i < before; i++) {
-        Redoubt__GroupMapping *copy = op_unpack(task->arena, &redoubt__group_mapping__descriptor,
-                                                op_pack(task->arena, &items[i]->base));
-        size_t kept = 0;
-
-        for (size_t k = 0; copy != NULL && k < copy->n_names; k++) {
-            if (strcmp(copy->names[k]->region, region) != 0) {
-                copy->names[kept++] = copy->names[k];
-            }
-        }
-        if (kept > 1) {
-            copy->n_names = kept;
-            items[(*n)++] = copy;
-        }
-    }
-}
-
 static struct group_options_in options_of(const struct in *in) {
     return (struct group_options_in){.acks = in->acks,
                                      .automatic = in->automatic,
@@ -250,8 +129,9 @@ static struct group_options_in options_of(const struct in *in) {
 
 /* Applies the request's mappings and options. The configuration must have its final members. */
 static enum errc complete_config(struct task *task, Redoubt__GroupConfig *config) {
-    const struct group_options_in options = options_of(task->in);
-    const enum errc code = merge_all_mappings(task, config);
+    const struct in *in = task->in;
+    const struct group_options_in options = options_of(in);
+    const enum errc code = group_mappings_merge(task, config, in->keys, in->functions);
 
     return code == OK ? group_options_apply(&options, task->arena, config, task->err) : code;
 }
@@ -356,6 +236,7 @@ static enum errc commit_config(struct task *task) {
         .obstacle_count = op_int(checks->n_obstacles),
         .obstacles = {.present = true, .items = checks->obstacles.items, .n = checks->obstacles.n},
         GROUP_OPTIONS_OF(checks->config),
+        GROUP_NAMES_OF(checks->config),
         .turned_off = list_turned_off(task)};
     task->record.account = admin_text_or_null(checks->config->account);
     if (admin_how_has(((const struct in *)task->in)->how, "dry-run")) {
@@ -496,9 +377,7 @@ static enum errc remove_member(struct task *task, Redoubt__GroupConfig *config,
         }
     }
     config->n_members = n;
-    /* The mappings of functions stay, because secrets may still name that region's functions. */
-    unmap_region(task, region, config->keys, &config->n_keys);
-    return op_done(task->context);
+    return OK;
 }
 
 /* A member that does not answer has told the primary whether it has the level. */
@@ -570,7 +449,13 @@ static enum errc update_surveyed(struct task *task) {
                        "primary. Try again later, or run `redoubt failover` first.",
                        in->group, checks->primary);
     }
-    const Redoubt__Group *group = group_survey_state(&checks->survey, checks->primary)->group;
+    const struct member_state *primary = group_survey_state(&checks->survey, checks->primary);
+    const Redoubt__Group *group = primary->group;
+    const struct group_names_change names = {.removed = in->remove_region,
+                                             .kept = in->keep_name,
+                                             .dropped = in->drop_name,
+                                             .primary_level = (unsigned)primary->level};
+
     checks->id = group->id;
     ((struct change *)task->work)->before = group->config;
     checks->config = config_new(task, group->config);
@@ -591,6 +476,7 @@ static enum errc update_surveyed(struct task *task) {
         FIELD_SET(checks->config, trusts_restarts, in->trusts_restarts.value);
         code = task_require_level(task, LEVEL_OF_TRUSTED_RESTARTS, "--trust-restarts");
     }
+    code = code == OK ? group_names_apply(task, &names, checks->config) : code;
     code = code == OK ? complete_config(task, checks->config) : code;
     code = code == OK ? check_new_options(task) : code;
     if (code != OK) {
@@ -620,15 +506,20 @@ static enum errc check_update(struct task *task) {
     const struct in *in = task->in;
     const struct group_options_in options = options_of(in);
     const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0');
+    const int names = (in->keep_name[0] != '\0') + (in->drop_name[0] != '\0');
 
-    if (members > 1 || (members == 0 && in->keys[0] == '\0' && in->functions[0] == '\0' &&
+    if (names > 1) {
+        return err_set(task->err, ERR_INVALID_PARAMETER, "An update keeps or drops one name.");
+    }
+    if (members > 1 || (members + names == 0 && in->keys[0] == '\0' && in->functions[0] == '\0' &&
                         !in->trusts_restarts.present && !group_options_are_given(&options))) {
         return err_set(
             task->err, ERR_INVALID_PARAMETER,
             "An update adds one region, removes one region, or changes mappings or options.");
     }
     if (strcmp(in->group, IDENTITY_GROUP) == 0 &&
-        (members > 0 || in->keys[0] != '\0' || in->functions[0] != '\0' || in->reads[0] != '\0')) {
+        (members + names > 0 || in->keys[0] != '\0' || in->functions[0] != '\0' ||
+         in->reads[0] != '\0')) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "The group " IDENTITY_GROUP " takes its members from a failover group of "
                        "its home, and has no mappings and no --reads.");
@@ -639,8 +530,8 @@ static enum errc check_update(struct task *task) {
 const struct op op_admin_update_failover_group = {
     ADMIN_OP(WRITE, "UpdateFailoverGroup", "POST /v1/groups/update", FOR_ADMINISTRATORS),
     .summary =
-        "Add or remove one member of a failover group, or change its options or its mappings of "
-        "keys and functions",
+        "Add or remove one member of a failover group, keep or drop the name of a former member, "
+        "or change the group's options or its mappings of keys and functions",
     .in = &update_shape,
     .out = &changed_shape,
     .equals_root = true,

@@ -1,5 +1,6 @@
 /* Lists the failover groups of a region, and describes one group as its members report it. */
 #include "api/admin/groups/group_matches.h"
+#include "api/admin/groups/group_names.h"
 #include "api/admin/groups/group_options.h"
 #include "api/status/group_read.h"
 #include "state/commands/link_message.h"
@@ -40,6 +41,7 @@ OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
     OUT_MEMBER(X, STR, primary)                                                                    \
     OUT_MEMBER(X, INT, epoch)                                                                      \
     OUT_MEMBER(X, STR, regions)                                                                    \
+    GROUP_NAMES_OUT(X)                                                                             \
     OUT_MEMBER(X, BOOL, is_leaving) GROUP_OPTIONS_OUT(X) OUT_MEMBER(X, BOOL, trusts_restarts)
 #define MAJORITY(X)                                                                                \
     OUT_MEMBER(X, BOOL, has_majority)                                                              \
@@ -79,6 +81,7 @@ static struct part summary_of(struct task *task, const Redoubt__Group *group) {
                          .regions = task_keep_text(task, &regions),
                          .is_leaving = op_bool(group->is_leaving),
                          .trusts_restarts = op_bool(config->trusts_restarts),
+                         GROUP_NAMES_OF(config),
                          GROUP_OPTIONS_OF(config)};
 }
 

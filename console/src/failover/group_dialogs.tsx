@@ -80,6 +80,7 @@ export function RemoveMemberDialog({ group, via, region, onClose }: GroupDialogP
       onClose={onClose}
     >
       <p>{region} keeps its copies, but nothing updates them. Applications that read there will get outdated values.</p>
+      <p>Applications that call the other members can go on signing for {region} and using its ARNs.</p>
       {group.acks === "majority" && group.members.length === 3 && (
         <Notice tone="warn">A majority of the two remaining members is both, so writes stop when either region is lost.</Notice>
       )}

@@ -3,6 +3,7 @@
 #include "state/commands/groups/group_work.h"
 #include "state/commands/state.h"
 #include "state/commands/tombstones.h"
+#include "storage/recent_changes.h"
 
 Redoubt__GroupChange group_change_of(const char *name, int64_t changed_ms, bool is_deleted) {
     Redoubt__GroupChange change = REDOUBT__GROUP_CHANGE__INIT;
@@ -73,7 +74,15 @@ void secret_store(struct txn *txn, const struct apply_context *context, const ch
                   Redoubt__Secret *secret) {
     if (context->group != NULL) {
         const Redoubt__GroupChange change = group_change_of(secret->name, context->now_ms, false);
+        const bool is_new = !grouped_of(secret)->has_stamp;
+
         group_log_append(txn, context->group->id, &change, secret);
+        if (context->level >= LEVEL_OF_SHARED_TOKENS && is_new) {
+            FIELD_SET(secret->group, first_stamp, secret->group->stamp);
+        }
+        if (context->level >= LEVEL_OF_SHARED_TOKENS) {
+            recent_mark_value(secret);
+        }
     }
     txn_put_secret(txn, account, secret);
 }

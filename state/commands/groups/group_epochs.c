@@ -406,9 +406,10 @@ void group_take_over(struct group_work *work) {
     FIELD_SET(group, is_confirmed, true);
     log->is_recovering = false;
     note_missed(work);
-    if (work_is_of_identities(work)) {
+    if (work->context->level >= LEVEL_OF_SHARED_TOKENS) {
         FIELD_SET(log->history[log->n_history - 1], may_lose, !group_needs_quorum(group, log));
-    } else {
+    }
+    if (!work_is_of_identities(work)) {
         text_set(&log->claim_after, "");
     }
     /* The first page goes out before a member has reported its cursor in the new epoch. If this

@@ -54,6 +54,18 @@ static void promote(struct txn *txn, const struct apply_context *context,
     }
 }
 
+static const char *signed_region_of(const struct apply_context *context,
+                                    const Redoubt__SecretRef *ref) {
+    const Redoubt__GroupConfig *config = context->group->config;
+    const char *region = ref->signed_region;
+
+    return region != NULL &&
+                   (group_find_member(config, region) != NULL ||
+                    (context->level >= LEVEL_OF_KEPT_NAMES && group_keeps_name(config, region)))
+               ? region
+               : context->region;
+}
+
 static void apply_in_group(struct txn *txn, struct apply_context *context,
                            const struct command_kind *kind, const ProtobufCMessage *command,
                            const Redoubt__Group *group, Redoubt__Result *result) {
@@ -86,10 +98,8 @@ static void apply_in_group(struct txn *txn, struct apply_context *context,
                                                                             whole);
     }
     if (role == GROUP_PRIMARY) {
-        const bool is_member = ref->signed_region != NULL &&
-                               group_find_member(group->config, ref->signed_region) != NULL;
         context->group = group;
-        context->signed_region = is_member ? ref->signed_region : context->region;
+        context->signed_region = signed_region_of(context, ref);
     }
     kind->apply(txn, context, command, result);
     if (needs_ticket && result->code == OK) {

@@ -50,18 +50,21 @@ static bool scope_is_valid(const Redoubt__GroupConfig *config) {
 }
 
 bool group_config_is_valid(const Redoubt__GroupConfig *config) {
-    bool is_valid = config != NULL && scope_is_valid(config) &&
-                    text_is_within(config->prefix, 0, LIMIT_NAME) && config->n_members > 0 &&
-                    config->n_members <= LIMIT_GROUP_MEMBERS &&
-                    config->n_former_members <= LIMIT_GROUP_MEMBERS &&
-                    config->n_preferred <= LIMIT_GROUP_MEMBERS &&
-                    (config->removing == NULL || region_name_is_valid(config->removing)) &&
-                    mappings_are_valid(config->keys, config->n_keys) &&
-                    mappings_are_valid(config->functions, config->n_functions);
+    bool is_valid =
+        config != NULL && scope_is_valid(config) && text_is_within(config->prefix, 0, LIMIT_NAME) &&
+        config->n_members > 0 && config->n_members <= LIMIT_GROUP_MEMBERS &&
+        config->n_former_members <= LIMIT_GROUP_MEMBERS &&
+        config->n_kept_names <= LIMIT_GROUP_MEMBERS && config->n_preferred <= LIMIT_GROUP_MEMBERS &&
+        (config->removing == NULL || region_name_is_valid(config->removing)) &&
+        mappings_are_valid(config->keys, config->n_keys) &&
+        mappings_are_valid(config->functions, config->n_functions);
 
     for (size_t i = 0; is_valid && i < config->n_members; i++) {
         is_valid = region_name_is_valid(config->members[i]->region) &&
                    group_find_member(config, config->members[i]->region) == config->members[i];
+    }
+    for (size_t i = 0; is_valid && i < config->n_kept_names; i++) {
+        is_valid = region_name_is_valid(config->kept_names[i]);
     }
     for (size_t i = 0; is_valid && i < config->n_preferred; i++) {
         is_valid = region_name_is_valid(config->preferred[i]);

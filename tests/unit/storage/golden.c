@@ -530,9 +530,11 @@ static void test_index(void **state) {
     index_secret_of(&secret, true, &summary, &row);
     buf_append(&content, bytes, index_secret_encode(&row, bytes));
     buf_fini(&summary);
-    assert_true(index_key_seq(&key, INDEX_SPACE_SECRET, ACCOUNT, 7));
+    assert_true(index_key_seq(&key, ACCOUNT, 7));
     keys_add(&content, &key);
-    assert_true(index_key_seq(&key, INDEX_SPACE_CREATED, ACCOUNT, 7));
+    assert_true(index_key_when(&key, INDEX_SPACE_CREATED, ACCOUNT, 1700000000001, 7));
+    keys_add(&content, &key);
+    assert_true(index_key_foreign(&key, ACCOUNT, "app/db"));
     keys_add(&content, &key);
     assert_true(index_key_name(&key, ACCOUNT, "app/db"));
     keys_add(&content, &key);

@@ -177,10 +177,15 @@ static int compare(enum list_order order, const Redoubt__Secret *a, const Redoub
         right = b->has_last_accessed_day ? b->last_accessed_day : -1;
         break;
     case LIST_BY_CREATED:
+        left = a->created_ms;
+        right = b->created_ms;
         break;
     }
     if (left != right) {
         return left < right ? -1 : 1;
+    }
+    if (list_rank_of(a) != list_rank_of(b)) {
+        return list_rank_of(a) < list_rank_of(b) ? -1 : 1;
     }
     return a->created_seq < b->created_seq ? -1 : a->created_seq > b->created_seq ? 1 : 0;
 }
@@ -338,6 +343,7 @@ static void assert_from_anywhere(const struct view *view, const struct facts *fa
     mark.created_seq = facts->n > 0 ? facts->items[0].secret->created_seq : 1;
     mark.created_seq += rng_below(rng, 100000);
     mark.created_seq -= rng_below(rng, 100000);
+    mark.created_ms = facts->n > 0 ? facts->items[0].secret->created_ms : 0;
     mark.has_changed_ms = 1;
     mark.changed_ms = 1700000000000 + (int64_t)rng_below(rng, 400000);
     mark.has_last_accessed_day = rng_below(rng, 2) == 0;
@@ -349,6 +355,8 @@ static void assert_from_anywhere(const struct view *view, const struct facts *fa
         cursor.at.when = mark.changed_ms;
     } else if (query->order == LIST_BY_ACCESSED) {
         cursor.at.when = mark.has_last_accessed_day ? mark.last_accessed_day : INT64_MIN;
+    } else {
+        cursor.at.when = mark.created_ms;
     }
     seen = list(view, facts, query, &cursor, SIZE_MAX);
     for (size_t i = 0; i < seen.n; i++) {

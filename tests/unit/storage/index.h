@@ -270,13 +270,26 @@ static inline Redoubt__Secret *worker_new_secret(struct worker *worker, const ch
     secret->created_seq = worker->seq += 1 + rng_below(&worker->rng, 1000);
     secret->has_changed_ms = 1;
     secret->changed_ms = worker->now_ms;
+    secret->has_created_ms = 1;
+    secret->created_ms = worker->now_ms / 4000 * 4000 - (int64_t)rng_below(&worker->rng, 2) * 8000;
     return secret;
+}
+
+/* A failover group adopts the secret or releases it, which changes its rank. */
+static inline void toggle_group(Redoubt__Secret *secret) {
+    const bool was_grouped = secret->group != NULL;
+
+    redoubt__grouped__free_unpacked(secret->group, NULL);
+    secret->group = was_grouped ? NULL : malloc(sizeof(*secret->group));
+    if (!was_grouped) {
+        redoubt__grouped__init(secret->group);
+    }
 }
 
 static inline void worker_change(struct worker *worker, Redoubt__Secret *secret) {
     struct rng *rng = &worker->rng;
 
-    switch (rng_below(rng, 10)) {
+    switch (rng_below(rng, 11)) {
     case 0:
         random_description_of(rng, secret);
         break;
@@ -302,6 +315,9 @@ static inline void worker_change(struct worker *worker, Redoubt__Secret *secret)
         break;
     case 7:
         random_rotation(worker, secret);
+        break;
+    case 8:
+        toggle_group(secret);
         break;
     default:
         secret->has_changed_ms = rng_below(rng, 20) != 0; /* a new value */

@@ -49,6 +49,8 @@ static void put(uint64_t seq, const char *name, const char *description, const c
     secret.created_seq = seq;
     secret.has_changed_ms = 1;
     secret.changed_ms = (int64_t)seq;
+    secret.has_created_ms = 1;
+    secret.created_ms = (int64_t)seq;
     txn_put_secret(txn, index_accounts[0], &secret);
 }
 
@@ -216,12 +218,32 @@ static void put_grouped(uint64_t seq, const char *name, bool is_suspect) {
     Redoubt__Grouped grouped = REDOUBT__GROUPED__INIT;
 
     FIELD_SET(&grouped, stamp, seq);
+    FIELD_SET(&grouped, first_stamp, seq);
     FIELD_SET(&grouped, is_suspect, is_suspect);
     secret.name = (char *)(uintptr_t)name;
     secret.group = &grouped;
     FIELD_SET(&secret, created_seq, seq);
     FIELD_SET(&secret, changed_ms, (int64_t)seq);
+    FIELD_SET(&secret, created_ms, (int64_t)seq);
     txn_put_secret(txn, index_accounts[0], &secret);
+}
+
+/* This member has received the secrets in the opposite order of their creation, which took less
+ * than a millisecond. */
+static void test_a_groups_secrets_keep_the_order_of_the_primary(void **state) {
+    static const char *const names[] = {"e", "d", "c", "b", "a"};
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        Redoubt__Secret secret = REDOUBT__SECRET__INIT;
+        Redoubt__Grouped grouped = REDOUBT__GROUPED__INIT;
+
+        FIELD_SET(&grouped, first_stamp, ARRAY_LEN(names) - i);
+        secret.name = (char *)(uintptr_t)names[i];
+        secret.group = &grouped;
+        FIELD_SET(&secret, created_seq, i + 1);
+        txn_put_secret(txn, index_accounts[0], &secret);
+    }
+    assert_filters(NULL, 0, "a b c d e");
 }
 
 /* Suspect secrets are not listed. A standalone secret under the prefix is not part of the group. */
@@ -241,13 +263,13 @@ static void test_group_decides_primary_region(void **state) {
     groups.items = (Redoubt__Group *[]){&group};
     groups.n_items = 1;
     txn_put_groups(txn, &groups);
-    put_grouped(1, "g/a", false);
-    put(2, "g/b", NULL, NULL, NULL);
+    put(1, "g/a", NULL, NULL, NULL);
+    put_grouped(2, "g/b", false);
     put_grouped(3, "g/c", true);
     put_grouped(4, "g/d", false);
     assert_filters(NULL, 0, "g/a g/b g/d");
-    assert_value(FILTER_PRIMARY_REGION, "us-west", "g/a g/d");
-    assert_value(FILTER_PRIMARY_REGION, "!us-west", "g/b");
+    assert_value(FILTER_PRIMARY_REGION, "us-west", "g/b g/d");
+    assert_value(FILTER_PRIMARY_REGION, "!us-west", "g/a");
     FIELD_SET(&group, rewind_to, 3);
     txn_put_groups(txn, &groups);
     assert_value(FILTER_NAME, "g/", "g/a g/b");
@@ -435,6 +457,28 @@ static void test_crowd_at_the_end(void **state) {
     view_free(view);
 }
 
+/* The tokens of release 0.3.0 have only the created_seq of a secret, which may be gone. */
+static void test_a_position_without_a_time(void **state) {
+    static const uint64_t seqs[] = {10, 15, 20, 35};
+    static const size_t later[] = {2, 2, 1, 0};
+    const struct list_query query = query_of(LIST_BY_CREATED, NULL, 0);
+
+    put(10, "a", NULL, NULL, NULL);
+    put(20, "b", NULL, NULL, NULL);
+    put(30, "c", NULL, NULL, NULL);
+    txn_commit(txn, ++applied);
+    struct view *view = view_new(engine);
+    for (size_t i = 0; i < ARRAY_LEN(seqs); i++) {
+        struct list_cursor cursor = {.at = {.is_set = true, .seq = seqs[i]}, .effort = UINT64_MAX};
+        struct counter counter = {.n = 0};
+
+        assert_int_equal(view_list_date_position(view, index_accounts[0], &cursor.at), OK);
+        assert_int_equal(view_list(view, index_accounts[0], &query, &cursor, count, &counter), OK);
+        assert_int_equal(counter.n, later[i]);
+    }
+    view_free(view);
+}
+
 /* Names that cannot be are in no list; asking is no error. */
 static void test_accounts_that_cannot_be(void **state) {
     const struct list_query query = query_of(LIST_BY_NAME, NULL, 0);
@@ -477,6 +521,7 @@ int main(void) {
         TEST(test_every_length),
         TEST(test_shared_beginnings),
         TEST(test_primary_region_follows_links),
+        TEST(test_a_groups_secrets_keep_the_order_of_the_primary),
         TEST(test_group_decides_primary_region),
         TEST(test_empty_filters),
         TEST(test_many_filters),
@@ -484,6 +529,7 @@ int main(void) {
         TEST(test_few_names_with_long_texts),
         TEST(test_many_names),
         TEST(test_crowd_at_the_end),
+        TEST(test_a_position_without_a_time),
         TEST(test_accounts_that_cannot_be),
         TEST(test_damage),
     };

@@ -415,10 +415,10 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
 #define GROUP_OPTIONS "acks:s,automatic:b,preferred:[s],reads:s"
 #define GROUP_CHANGED                                                                              \
     "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
-    "s,reason:s}]," GROUP_OPTIONS ",turned_off:[s]}"
+    "s,reason:s}]," GROUP_OPTIONS ",kept_names:[s],turned_off:[s]}"
 #define GROUP_SUMMARY                                                                              \
-    "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,is_leaving:b," GROUP_OPTIONS            \
-    ",trusts_restarts:b"
+    "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,kept_names:[s],is_leaving:"             \
+    "b," GROUP_OPTIONS ",trusts_restarts:b"
 #define GROUP_MOVED                                                                                \
     "{group:s,primary:s,former_primary:s,epoch:n,method:s,is_moved:b,is_pending:b,can_move:b,"     \
     "obstacle:s,may_lose_changes:b,missing:s,unreachable:s,note:s}"
@@ -513,7 +513,8 @@ static const struct pinned_op {
      "reads:s,how:s}",
      GROUP_CHANGED},
     {"UpdateFailoverGroup", "POST /v1/groups/update",
-     "{group:s!,add_region:s,remove_region:s,keys:s,functions:s,acks:s,automatic:b,preferred:s,"
+     "{group:s!,add_region:s,remove_region:s,keep_name:s,drop_name:s,keys:s,functions:s,acks:s,"
+     "automatic:b,preferred:s,"
      "reads:s,trusts_restarts:b,how:s}",
      GROUP_CHANGED},
     {"DeleteFailoverGroup", "POST /v1/groups/delete", "{group:s!,force:b}",

@@ -5,7 +5,8 @@
 #include "api/operations/next_token.h"
 
 static const char sentence[] = "The NextToken value is invalid.";
-static const struct next_token_scope scope = {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION, "q"};
+static const struct next_token_scope scope = {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION, "q",
+                                              NULL};
 
 static void expect_refused(const struct bench *bench, const struct next_token_scope *of,
                            const char *text) {
@@ -82,16 +83,16 @@ static void long_rubbish(void **state) {
 static void another_scope(void **state) {
     struct bench *bench = *state;
     const struct next_token_scope others[] = {
-        {"ListSecretVersionIds", BENCH_ACCOUNT, BENCH_REGION, "q"},
-        {"ListSecrets", "999999999999", BENCH_REGION, "q"},
-        {"ListSecrets", BENCH_ACCOUNT, "us-east-1", "q"},
-        {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION, "r"},
-        {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION, ""},
-        {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION, "qq"},
+        {"ListSecretVersionIds", BENCH_ACCOUNT, BENCH_REGION, "q", NULL},
+        {"ListSecrets", "999999999999", BENCH_REGION, "q", NULL},
+        {"ListSecrets", BENCH_ACCOUNT, "us-east-1", "q", NULL},
+        {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION, "r", NULL},
+        {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION, "", NULL},
+        {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION, "qq", NULL},
         /* The same characters, divided otherwise. */
-        {"ListSecrets" BENCH_ACCOUNT, "", BENCH_REGION, "q"},
-        {"ListSecrets", BENCH_ACCOUNT BENCH_REGION, "", "q"},
-        {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION "q", ""},
+        {"ListSecrets" BENCH_ACCOUNT, "", BENCH_REGION, "q", NULL},
+        {"ListSecrets", BENCH_ACCOUNT BENCH_REGION, "", "q", NULL},
+        {"ListSecrets", BENCH_ACCOUNT, BENCH_REGION "q", "", NULL},
     };
     const struct list_position at = {.is_set = true, .seq = 7};
     char text[NEXT_TOKEN_TEXT];

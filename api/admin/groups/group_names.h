@@ -1,0 +1,30 @@
+/* Decides which former members a failover group goes on answering for. Clients that sign for such a
+ * "kept name", or that use its ARNs, need no change when their region is replaced. */
+#ifndef API_ADMIN_GROUPS_GROUP_NAMES_H
+#define API_ADMIN_GROUPS_GROUP_NAMES_H
+
+#include "api/admin/admin.h"
+#include "storage/groups/groups.h"
+
+#define GROUP_NAMES_OUT(X) OUT_MEMBER(X, STRS, kept_names)
+/* Initializes the member of GROUP_NAMES_OUT in a reply. The reply borrows from `config`. */
+#define GROUP_NAMES_OF(config)                                                                     \
+    .kept_names = {.present = true,                                                                \
+                   .items = (const char **)(uintptr_t)(config)->kept_names,                        \
+                   .n = (config)->n_kept_names}
+
+/* Each text is the name of a region, or "". */
+struct group_names_change {
+    const char
+        *removed; /* this update removes the member, whose name is kept unless it is dropped */
+    const char *kept;
+    const char *dropped;
+    unsigned primary_level;
+};
+
+/* Sets the kept names of `config`, which has its final members. A name that is not kept leaves the
+ * mappings of keys. New memory comes from the task's arena. */
+MUSTCHECK enum errc group_names_apply(struct task *task, const struct group_names_change *change,
+                                      Redoubt__GroupConfig *config);
+
+#endif
