@@ -47,6 +47,10 @@ enum step_result step_ask_leader(struct request *request) {
 enum step_result step_await_leader(struct request *request) {
     const struct ticket *ticket = &request->waiter.ticket;
 
+    /* A forwarded request does not wait for a leader, so it gets no answer during a handover. */
+    if (ticket->code != OK && ticket->code != ERR_BUSY && request->from == FROM_NODE) {
+        return request_fail(request, ERR_NOT_LEADER);
+    }
     if (ticket->code != OK) {
         return request_unanswered(request);
     }

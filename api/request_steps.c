@@ -280,7 +280,7 @@ enum step_result step_authenticate(struct request *request) {
         code = check_signature(request, &view, &claim);
     }
     if (request->signed_region != NULL) {
-        return request_member_authenticated(request, code);
+        return request_member_authenticated(request, code, claim.access_key_id);
     }
     return code == OK ? request_next(request, AT_THROTTLE) : request_fail(request, code);
 }

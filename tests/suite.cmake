@@ -76,7 +76,7 @@ function(suite_pytest name file)
   if(marks MATCHES "mark\\.simulated")
     set(real " and also_real")
     suite_test(${name}.simulated COMMAND simulate ${pytest} RELEASE full ${shared})
-    suite_test(${name}.all COMMAND ${pytest} -m "not also_real" RELEASE all DEV "${sanitized}" ${shared})
+    suite_test(${name}.all COMMAND ${pytest} -m "not also_real and not only_simulated" RELEASE all DEV "${sanitized}" ${shared})
   endif()
   suite_test(${name} COMMAND ${pytest} -m "not slow and not tier_full and not tier_all${real}"
              RELEASE "${test_RELEASE}" DEV "${test_DEV}" TSAN "${test_TSAN}" ${shared})

@@ -443,3 +443,29 @@ enum errc signer_find(const struct signers *signers, const struct sigv4_claim *c
     *ret = search.caller;
     return code;
 }
+
+static bool is_deleted(const struct view *view, const char *access_key_id) {
+    Redoubt__Deactivations *all = NULL;
+    const Redoubt__Deactivation *record = view_deactivations(view, &all) == OK && all != NULL
+                                              ? deactivation_find(all, access_key_id)
+                                              : NULL;
+    const bool is_so = record != NULL && record->is_deleted;
+
+    redoubt__deactivations__free_unpacked(all, NULL);
+    return is_so;
+}
+
+bool signer_is_revoked(struct engine *engine, const char *access_key_id) {
+    Redoubt__DirectoryEntry *entry = NULL;
+    struct directory_name name;
+    struct view *view = view_new(engine);
+    bool is_revoked = false;
+
+    if (view != NULL && directory_name(&name, DIRECTORY_ACCESS_KEY, "", access_key_id) &&
+        view_directory_entry(view, name.text, &entry) == OK) {
+        is_revoked = entry != NULL ? !entry->access_key->active : is_deleted(view, access_key_id);
+    }
+    redoubt__directory_entry__free_unpacked(entry, NULL);
+    view_free(view);
+    return is_revoked;
+}

@@ -44,4 +44,8 @@ MUSTCHECK enum errc signer_resume(const struct op_context *context, const Redoub
 MUSTCHECK enum errc signer_may_differ(const struct view *view, const struct caller *caller,
                                       bool *ret);
 
+/* Returns true if this region knows that the permanent access key has been deactivated or deleted.
+ * It returns false for a key that may not have arrived yet, and if the store cannot be read. */
+bool signer_is_revoked(struct engine *engine, const char *access_key_id);
+
 #endif

@@ -1,6 +1,7 @@
 #include "api/routing/request_groups.h"
 
 #include "api/access/authenticate.h"
+#include "api/access/signer.h"
 #include "api/response.h"
 #include "api/routing/request_coverage.h"
 #include "api/routing/request_current.h"
@@ -79,13 +80,16 @@ static enum step_result ask_member(struct request *request, enum route_kind kind
     return request_forward(request, route_to_region(kind, request->signed_region));
 }
 
-/* The signed region may know an access key that this region does not know yet. */
-enum step_result request_member_authenticated(struct request *request, enum errc code) {
+/* The signed region may know an access key that this region does not know yet. It may also be
+ * behind, so it is not asked about a key that this region knows to be revoked. */
+enum step_result request_member_authenticated(struct request *request, enum errc code,
+                                              const char *access_key_id) {
     if (code == OK) {
         return request_next(request, AT_PLACE);
     }
-    return may_ask_member(request) ? ask_member(request, ROUTE_REGION)
-                                   : request_fail(request, code);
+    return may_ask_member(request) && !signer_is_revoked(request->service->engine, access_key_id)
+               ? ask_member(request, ROUTE_REGION)
+               : request_fail(request, code);
 }
 
 static enum step_result not_covered(struct request *request) {

@@ -16,7 +16,8 @@
 /* Sets request->signed_region if this region may have to answer for the secrets of `region`. */
 MUSTCHECK enum errc request_find_member(struct request *request, const char *region);
 /* Continues a request for another member after its authentication has returned `code`. */
-enum step_result request_member_authenticated(struct request *request, enum errc code);
+enum step_result request_member_authenticated(struct request *request, enum errc code,
+                                              const char *access_key_id);
 /* Returns true if the call to the signed region has failed, and this region decides instead. */
 bool request_member_is_silent(const struct request *request);
 enum step_result request_stand_in(struct request *request);

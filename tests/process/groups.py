@@ -57,6 +57,18 @@ def distrust_restarts(cluster: Cluster, name: str = GROUP) -> None:
     wait_settled(cluster, cluster.regions[0], name)
 
 
+def create_key_enabled_only_in(cluster: Cluster, enabled: str) -> str:
+    """Returns an alias that every region has. The group accepts a write under it, although only one member can store the secret."""
+    alias = "alias/mostly-disabled"
+    for region in cluster.regions:
+        kms = cluster.client(region, service="kms")
+        key = kms.create_key()["KeyMetadata"]["KeyId"]
+        kms.create_alias(AliasName=alias, TargetKeyId=key)
+        if region != enabled:
+            kms.disable_key(KeyId=key)
+    return alias
+
+
 def wait_identities(cluster: Cluster, region: str) -> None:
     """Waits until a region has its first copy of the identities, without which it cannot take over from a lost home."""
     eventually(lambda: cluster.metric(region, "redoubt_identity_copy_age_seconds") is not None, every=0.05, what=f"the identities in {region}")

@@ -3,6 +3,7 @@ import http.client
 import http.server
 import itertools
 import json
+import math
 import subprocess
 import sys
 import threading
@@ -13,6 +14,7 @@ import botocore.exceptions
 import pytest
 
 import groups
+import simulator
 import wire
 from cluster import ACCOUNT, BINARY, REGIONS, eventually
 from feed import Watcher, credentials_of
@@ -93,6 +95,27 @@ def test_clients_of_a_replaced_region_need_no_change():
         update(cluster, "--keep-name", EAST)
         assert cluster.client(WEST).get_secret_value(SecretId=arn)["SecretString"] == OUTSIDE
         assert f"former member {EAST}" in groups.run(cluster, WEST, "failover-group", "show", GROUP).stdout
+
+
+@pytest.mark.only_simulated
+@pytest.mark.parametrize("how", ["delete", "deactivate"])
+def test_a_signing_region_that_is_behind_does_not_revive_a_key(how):
+    """The disk of WEST hangs. That region still answers reads, but cannot store the revocation."""
+    with deployment(has_faults=False) as cluster:
+        key = create_user(cluster, "app", {"Effect": "Allow", "Action": "*", "Resource": "*"})
+        iam, named = cluster.client(EAST, service="iam"), {"UserName": "app", "AccessKeyId": key["AccessKeyId"]}
+        client_of(cluster, key, WEST, WEST).get_secret_value(SecretId="app/db")
+        simulator.set_disk(cluster.simulated_host(WEST), math.inf)
+        try:
+            if how == "delete":
+                iam.delete_access_key(**named)
+            else:
+                iam.update_access_key(**named, Status="Inactive")
+            time.sleep(2)
+            for via in (EAST, EUROPE):
+                assert code_of(client_of(cluster, key, WEST, via).get_secret_value, SecretId="app/db") == "UnrecognizedClientException"
+        finally:
+            simulator.set_disk(cluster.simulated_host(WEST))
 
 
 # ---- page tokens ----

@@ -109,8 +109,7 @@ def test_a_member_that_lags_reads_the_latest_value(cluster):
 
 
 def test_a_secret_that_no_majority_can_store_fails_alone(cluster):
-    kms, key = cluster.client(EAST, service="kms"), "alias/only-in-the-east"
-    kms.create_alias(AliasName=key, TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+    key = groups.create_key_enabled_only_in(cluster, EAST)
     failed = call(cluster, WEST, "CreateSecret", Name="app/KEYED", SecretString="x", KmsKeyId=key, ClientRequestToken=str(uuid.uuid4()))
     assert failed.status == 503 and "The primary us-east-1 has the change" in failed.json["message"] and "KMS key" in failed.json["message"]
     again = call(cluster, WEST, "CreateSecret", Name="app/KEYED", ClientRequestToken=str(uuid.uuid4()))

@@ -137,7 +137,7 @@ def test_one_of_two_members_goes_on_as_the_status_says():
 def test_the_status_names_a_secret_that_is_not_acknowledged(cluster):
     groups.create(cluster, "keyed", "keyed/", options=MAJORITY)
     groups.distrust_restarts(cluster, "keyed")
-    key = cluster.client(EAST, service="kms").create_key()["KeyMetadata"]["KeyId"]
+    key = groups.create_key_enabled_only_in(cluster, EAST)
     with pytest.raises(ClientError):
         cluster.client(EAST).create_secret(Name="keyed/db", SecretString="value", KmsKeyId=key)
     expect(cluster, (EAST, "group_secrets_failed"))

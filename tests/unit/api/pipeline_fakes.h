@@ -458,6 +458,9 @@ enum errc signer_find(const struct signers *signers, const struct sigv4_claim *c
     *ret = caller;
     return OK;
 }
+bool signer_is_revoked(struct engine *engine, const char *access_key_id) {
+    return false;
+}
 enum errc signer_may_differ(const struct view *view, const struct caller *caller, bool *ret) {
     *ret = caller->revision != 0 && caller->revision != fake.revision;
     return OK;

@@ -347,6 +347,10 @@ static void test_forwarded_is_done_or_sent_back(void **state) {
     expect(421, "not_leader");
     assert_int_equal(setup(NULL), 0);
     knock("us-east-1", OTHER, "POST", "/v1/admin", inner);
+    leader_is(ERR_UNAVAILABLE, 0); /* this node is handing over */
+    expect(421, "not_leader");
+    assert_int_equal(setup(NULL), 0);
+    knock("us-east-1", OTHER, "POST", "/v1/admin", inner);
     leader_is(OK, SELF);
     changed(ERR_NOT_LEADER, "");
     expect(421, "not_leader");
