@@ -1,6 +1,7 @@
 #include "replication/page_order.h"
 
 #include "storage/engine/key.h"
+#include "storage/groups/groups.h"
 
 #include <pthread.h>
 #include <string.h>
@@ -8,7 +9,7 @@
 /* A new stream replaces the oldest one. A group has one stream, except during a takeover. */
 static struct {
     pthread_mutex_t lock;
-    struct page_position ends[2 * (LIMIT_GROUPS + 1)];
+    struct page_position ends[2 * ALL_GROUPS_MAX];
     size_t oldest;
 } streams = {.lock = PTHREAD_MUTEX_INITIALIZER};
 

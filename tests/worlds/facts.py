@@ -37,7 +37,6 @@ class Fact:
         self.verified = 0  # the last state that all members have shown
         self.witnesses = {}  # each region, and the latest state that it has shown
         self.n_tries = 0  # the tries that the last call took
-        self.circumstances = set()  # words for known.py
         self.is_retired = False  # a fact that has been violated is not checked again
         world.facts.append(self)
 

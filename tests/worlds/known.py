@@ -22,19 +22,15 @@ class Known:
 KNOWN = [
     Known("not-current", "A member that is cut off does not tell balancers.",
           "current", "", (24, 14)),
-    Known("unconfirmed-role", "A former home that is cut off issues sessions for a role that no majority has, and that is then created again.",
-          "identity-kept", "role-created-again wrong-state home-moved", (114,)),
     Known("key-calls", "KMS calls fail while the region for which they are signed is away.",
-          "key-calls", "signing-region-away", (46, 24)),
+          "key-calls", "signing-region-away", (24, 46)),
     Known("wrong-clock", "A member passes on the refusals of a signing region whose clock is wrong.",
-          "secret-kept identity-kept", "unanswered during-clock signing-region-away !local-key", (46, 69)),
+          "secret-kept identity-kept", "unanswered during-clock signing-region-away", (46, 69)),
 
-    Known("local-key", "A key that only one region has keeps restarted members from recovering, which takes the group's majority away.",
-          "writes", "local-key !before-key", (8, 244)),
-    Known("local-key-secret", "A secret under such a key does not fail over, and keeps a new member out.",
-          "secret-kept replacement", "local-key keyed|during-destroy", (79, 44)),
+    Known("local-key-secret", "A secret under a key that too few members have does not fail over, and keeps a new member out.",
+          "secret-kept replacement", "local-key keyed|during-destroy", (45, 108)),
     Known("lost-key", "A member that has gone back to before a key never gets that key again.",
-          "writes secret-kept replacement", "before-key keyed|impaired", (26, 21)),
+          "writes secret-kept replacement", "before-key keyed|impaired", (26, 86)),
 ]
 
 

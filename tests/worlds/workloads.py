@@ -107,7 +107,7 @@ def roles(world):
     trust = policy("Allow", "sts:AssumeRole", **ANYBODY)
     session.call("iam:CreateRole", done_if=["EntityAlreadyExists"], RoleName=name, AssumeRolePolicyDocument=trust)
     if session.n_tries > 1:
-        session.circumstances.add("role-created-again")
+        raise Abandoned  # a home that is cut off may have a role of this name too, and its sessions end when it returns
     session.call("iam:PutRolePolicy", RoleName=name, PolicyName="read", PolicyDocument=READ)
     session.grant("sts:AssumeRole", client=world.reader, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{name}", RoleSessionName="world")
     rest(world, 6)

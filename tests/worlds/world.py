@@ -77,7 +77,7 @@ class World:
             fact.is_retired = True
             present = {"seen-by-majority": fact.was_seen_by_majority(), "keyed": fact.is_keyed, "unanswered": state is None,
                        "wrong-state": state is not None}
-            self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [*fact.circumstances, *(word for word, is_true in present.items() if is_true)])
+            self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [word for word, is_true in present.items() if is_true])
 
     def note_going_back(self, how, moment):
         self.circumstances.add(how)
