@@ -6,17 +6,17 @@
 Each region is one node in a network namespace. Real packets between the namespaces are delayed and lost by bench/wan.c, for both products alike.
 All servers and clients share this machine's cores and disk. docs/performance.md has the figures.
 
-writes    Each client waits for its write, and then sends the next one to a random secret.
-reads     One client makes 25 reads, each on a new connection.
-loss      The same writes, while packets are dropped in each direction.
-failures  Every region gets up to 40 writes, 40 local reads and 10 linearizable reads a second, without retries. At a random moment one region is
-          killed. It then refuses connections, or all its packets vanish. Each region dies in both ways as the primary, and one dies as a member.
-          With --acks 1 only the first region dies. The time runs from the death until a write that began after the death is acknowledged. A call
-          also counts as failed if it is still unanswered 3 s after that write. Before the dead region starts again, every acknowledged write is
-          read back by its version in both living regions.
+writes      Each client waits for its write, and then sends the next one to a random secret.
+reads       One client makes 25 reads, each on a new connection.
+loss        The same writes, while packets are dropped in each direction.
+failures    Every region gets up to 40 writes, 40 local reads and 10 linearizable reads a second, without retries. At a random moment one region is
+            killed. It then refuses connections, or all its packets vanish. Each region dies in both ways as the primary, and one dies as a member.
+            With --acks 1 only the first region dies. The time runs from the death until a write that began after the death is acknowledged. A call
+            also counts as failed if it is still unanswered 3 s after that write. Before the dead region starts again, every acknowledged write is
+            read back by its version in both living regions.
 identities  One client creates 25 users at the leader. Then each region is killed while it leads, and another region gets 40 writes and 40 new
-          users a second, until one of each is acknowledged.
-restarts  All regions are killed, and two of them start again, once for each pair. The time runs from their start to the first acknowledged write.
+            users a second, until one of each is acknowledged.
+restarts    All regions are killed, and two of them start again, once for each pair. The time runs from their start to the first acknowledged write.
 
 REDOUBT_BINARY names another program than build/redoubt. The exit status is 1 if the majority group loses a write or fails a local read."""
 import argparse
@@ -221,6 +221,11 @@ async def await_success(call: Callable[[], Awaitable[Any]], since: float) -> flo
     return min(ends, default=float("inf"))
 
 
+async def write_any(store: Store, site: int) -> Any:
+    """Many writes wait during an outage. They would exceed the limit on the versions of a single secret."""
+    return await store.write(site, random.randrange(store.keys), "0")
+
+
 def spread(name: str, times: Sequence[float]) -> Figures:
     print(f"{name}: {', '.join(f'{seconds:.2f}' for seconds in times)} s", flush=True)
     return {f"{name} min": min(times), f"{name} max": max(times)}
@@ -228,7 +233,7 @@ def spread(name: str, times: Sequence[float]) -> Figures:
 
 def measure_identities(store: Store) -> Figures:
     async def outages(site: int, died: float) -> tuple[float, float]:
-        return await asyncio.gather(await_success(lambda: store.write(site, 0, "0"), died), await_success(lambda: store.add_user(site), died))
+        return await asyncio.gather(await_success(lambda: write_any(store, site), died), await_success(lambda: store.add_user(site), died))
     store.lead_identities(0)
     figures = {"user p50": statistics.median(latencies(lambda _: store.add_user(0)))}
     rounds = []
@@ -247,7 +252,7 @@ def measure_restarts(store: Store) -> Figures:
     async def come_back(sites: list[int]) -> float:
         began = time.monotonic()
         starts = asyncio.gather(*(asyncio.to_thread(store.start, site) for site in sites))
-        seconds = await await_success(lambda: store.write(sites[0], 0, "0"), began)
+        seconds = await await_success(lambda: write_any(store, sites[0]), began)
         await starts
         return seconds
     times = []
