@@ -213,6 +213,9 @@ static void history_shorten(Redoubt__GroupLog *log) {
         at++;
     }
     FIELD_SET(history[at + 1], fork, lowest_fork(history, at, at + 2));
+    if (group_log_has_level_12(log) && history[at]->may_lose) {
+        FIELD_SET(history[at + 1], may_lose, true);
+    }
     redoubt__group_branch__free_unpacked(history[at], NULL);
     log->n_history--;
     memmove(history + at, history + at + 1, (log->n_history - at) * sizeof(Redoubt__GroupBranch *));
