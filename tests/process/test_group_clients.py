@@ -184,6 +184,7 @@ def remove(client, name):
     eventually(is_gone, what=f"the removal of {name}")
 
 
+@pytest.mark.also_real
 def test_a_watch_continues_in_every_member():
     with deployment() as cluster:
         east = cluster.client(EAST)
