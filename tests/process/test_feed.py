@@ -416,6 +416,9 @@ def test_a_change_reaches_replicas_and_members(regions):
             assert watcher.receive() == {name: "Value"}
         assert regions.client(region).get_secret_value(SecretId=name)["SecretString"] == region
     watcher.region = EU
+    assert watcher.poll() != "reset", "every member accepts the cursor of a group"
+    watcher = watcher_in(regions, EU, SecretIdList=["replicated"])
+    watcher.region = US
     assert watcher.poll() == "reset", "the cursor is from another region"
 
 
