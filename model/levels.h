@@ -62,7 +62,7 @@ enum {
 enum {
     /* The identities are a built-in failover group. */
     LEVEL_OF_IDENTITY_GROUP = 12,
-    /* A region that has left a failover group stays a signing region of it. */
+    /* A failover group still accepts requests that are signed for a removed member. */
     LEVEL_OF_KEPT_NAMES = 12,
     /* Members of a failover group keep copies of each other's key policies. */
     LEVEL_OF_KEY_COPIES = 12,

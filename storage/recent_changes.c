@@ -121,7 +121,9 @@ static uint64_t value_mark_of(const Redoubt__Secret *secret) {
     return fnv1a(FNV1A_START, current->id, strlen(current->id));
 }
 
-/* A primary of an earlier release changes the secret without updating its mark. */
+/* Returns true if the secret's `value_stamp` belongs to its current value. `value_mark` identifies
+ * the value that the stamp was set for. A primary of an earlier release changes the value without
+ * updating either field, and the mark then no longer matches. */
 static bool is_mark_current(const Redoubt__Secret *secret) {
     return secret->group->has_value_stamp && secret->group->value_mark == value_mark_of(secret);
 }

@@ -63,8 +63,9 @@ static enum errc may_have(const struct check *check, const char *region, const c
     return code;
 }
 
-/* Tries the names by which the member would look for its key (replication/groups/group_inbound.c).
- * An alias of this region's key may still work through a match that release 0.3.0 has made. */
+/* Sets `*ret` to true if the member `region` may have a KMS key for the secret. It asks for the
+ * same key IDs and aliases that the member would try in replication/groups/group_inbound.c. The
+ * aliases count because a group from release 0.3.0 may have matched its keys by alias. */
 static enum errc may_store(const struct check *check, const char *region, bool *ret) {
     const char *key = NULL;
     const bool is_derived = group_key_in(check->config, check->grouped, region, &key);

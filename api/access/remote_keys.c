@@ -200,7 +200,8 @@ static enum errc check_signed_key(struct op_context *context, const Redoubt__Sec
     enum key_answer answer = KEY_UNKNOWN;
     enum errc code = key_questions_ask(context, region, question, &answer);
 
-    /* A former member may no longer be a peer. The policy of its key still holds. */
+    /* If the key's region does not answer, or is a former member that is no longer a peer, this
+     * region's copy of the key policy decides. */
     if (code == OK && (answer == KEY_SILENT || !peer_regions_know(context->regions, region))) {
         code = check_copy(context, question, &answer);
     }

@@ -3,7 +3,7 @@
  * A cursor holds a log position, which would tell its holder how busy the region is. So every
  * cursor has the same length and a new salt, and two cursors cannot be compared. All nodes of a
  * region have the key of an ordinary cursor. All members of a failover group have the key of a
- * group's cursor. Any thread may call these functions. */
+ * group's cursor. Any thread may call the functions that take no `op_context`. */
 #ifndef API_FEED_FEED_CURSOR_H
 #define API_FEED_FEED_CURSOR_H
 

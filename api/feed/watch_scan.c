@@ -93,7 +93,8 @@ static enum errc sight_of_change(struct watch_scan *scan, const struct recent_ch
                                       strcmp(target.secret->suffix, change->suffix) == 0))) {
         code = watch_sight_of(&scratch.context, &target, scan->secrets == NULL, ret);
     }
-    /* The secret's tags or its policy may have shown it to the caller. */
+    /* A group's log has only the name of a removed secret. If the name alone gives no access, the
+     * caller may still have seen the secret through its tags or its policy, so it gets a Reset. */
     scan->walk.is_lost = scan->walk.is_lost || (is_by_name && *ret == SIGHT_NONE);
     arena_fini(&scratch.arena);
     return code;

@@ -32,10 +32,10 @@ Redoubt__GroupPeer *group_peer(const Redoubt__GroupLog *log, const char *region)
 /* `grouped` may be NULL. */
 Redoubt__GroupReplica *grouped_replica(const Redoubt__Grouped *grouped, const char *region);
 
-/* Returns true if `region` has left the group, and the group still answers under its name. */
+/* Returns true if `region` is a former member whose name the group has kept for its clients. */
 bool group_keeps_name(const Redoubt__GroupConfig *config, const char *region);
-/* Returns true for a member and for a kept name. Clients may sign for these regions, and their ARNs
- * name the group's secrets. */
+/* Returns true if `region` is a member, or a former member whose name the group has kept. Clients
+ * may sign requests for such a region and use it in the ARNs of the group's secrets. */
 bool group_has_name(const Redoubt__GroupConfig *config, const char *region);
 
 /* Returns true if `region` is the primary and knows of no higher epoch. It may still be fenced. */

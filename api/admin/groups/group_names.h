@@ -13,17 +13,19 @@
                    .items = (const char **)(uintptr_t)(config)->kept_names,                        \
                    .n = (config)->n_kept_names}
 
-/* Each text is the name of a region, or "". */
+/* Says how one update changes the names of former members that a group still accepts. It removes
+ * the member `removed` and keeps that name, unless `dropped` is the same region. `kept` and
+ * `dropped` are the regions of --keep-name and --drop-name. Each is "" if the update has none. */
 struct group_names_change {
-    const char
-        *removed; /* this update removes the member, whose name is kept unless it is dropped */
+    const char *removed;
     const char *kept;
     const char *dropped;
     unsigned primary_level;
 };
 
-/* Sets the kept names of `config`, which has its final members. A name that is not kept leaves the
- * mappings of keys. New memory comes from the task's arena. */
+/* Sets the kept names of `config`. Call it after the update has added and removed its members. If
+ * a region's name is dropped, or is removed and not kept, its key mappings are deleted too. New
+ * memory comes from the task's arena. */
 MUSTCHECK enum errc group_names_apply(struct task *task, const struct group_names_change *change,
                                       Redoubt__GroupConfig *config);
 
