@@ -17,17 +17,24 @@
 #define CLIENT  "client="
 #define TLS     "tls="
 #define PRIMARY "primary="
+#define REFUSED "refused="
 
 void forward_path_write(const struct forward_origin *origin, bool to_leader,
                         char out[FORWARD_PATH]) {
     uint8_t bytes[8];
     char digits[2 * sizeof(bytes) + 1];
+    char position[2 * sizeof(digits) + sizeof(REFUSED)] = "";
 
+    if (origin->refused_at.is_set) {
+        (void)snprintf(position, sizeof(position), "&" REFUSED "%016" PRIx64 "%016" PRIx64,
+                       origin->refused_at.epoch_ms, origin->refused_at.stamp);
+    }
     put_be64(bytes, (uint64_t)origin->taken_ms);
     hex_encode(bytes, sizeof(bytes), digits);
-    (void)snprintf(out, FORWARD_PATH, FORWARD "?" CLIENT "%s&" TLS "%d%s%s%s", origin->client,
+    (void)snprintf(out, FORWARD_PATH, FORWARD "?" CLIENT "%s&" TLS "%d%s%s%s%s", origin->client,
                    origin->is_encrypted ? 1 : 0, to_leader ? "&" TAKEN : "",
-                   to_leader ? digits : "", origin->is_for_primary ? "&" PRIMARY "1" : "");
+                   to_leader ? digits : "", origin->is_for_primary ? "&" PRIMARY "1" : "",
+                   position);
 }
 
 /* Returns the text between `name` and the next '&' in the query, or NULL. */
@@ -50,6 +57,7 @@ static const char *query_value(const struct http_request *call, const char *name
 
 void forward_path_read(const struct http_request *call, struct forward_origin *origin) {
     uint8_t bytes[8];
+    uint8_t position[16];
     size_t len;
     const char *text = query_value(call, TAKEN, &len);
 
@@ -68,6 +76,12 @@ void forward_path_read(const struct http_request *call, struct forward_origin *o
     text = query_value(call, PRIMARY, &len);
     if (text != NULL && len == 1) {
         origin->is_for_primary = text[0] == '1';
+    }
+    text = query_value(call, REFUSED, &len);
+    if (text != NULL && len == 2 * sizeof(position) &&
+        hex_decode(text, len, position, sizeof(position))) {
+        origin->refused_at = (struct directory_position){
+            .is_set = true, .epoch_ms = get_be64(position), .stamp = get_be64(position + 8)};
     }
 }
 
@@ -298,6 +312,7 @@ enum step_result step_forward(struct request *request) {
     struct forward_origin origin = request->origin;
 
     origin.is_for_primary = origin.is_for_primary || is_to_primary(request);
+    origin.refused_at = request->route.refused_at;
     forward_path_write(&origin, is_to_leader(request), request->forward_path);
     call->region = is_to_leader(request) ? request->service->region : request->route.region;
     call->node = request->route.node;

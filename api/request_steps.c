@@ -234,6 +234,16 @@ static enum step_result admit_unsigned(struct request *request) {
     return request_next(request, AT_THROTTLE);
 }
 
+/* Another member has refused the credentials, and this region knows no more than that member. The
+ * credentials file is not replicated, so its keys and their sessions are exempt. */
+static bool is_revoked_elsewhere(const struct request *request) {
+    const struct caller *caller = request->caller;
+
+    return caller->revision != 0 &&
+           (caller->session == NULL || !caller->session->has_parent_fingerprint) &&
+           directory_is_at_most(request->service->engine, &request->origin.refused_at);
+}
+
 enum step_result step_authenticate(struct request *request) {
     struct sigv4_request view;
     struct sigv4_claim claim;
@@ -280,7 +290,19 @@ enum step_result step_authenticate(struct request *request) {
         code = check_signature(request, &view, &claim);
     }
     if (request->signed_region != NULL) {
-        return request_member_authenticated(request, code, claim.access_key_id);
+        struct directory_position refused_at = {.is_set = false};
+
+        /* The check is repeated, because the credentials may arrive before the position is read. */
+        if (code == ERR_UNRECOGNIZED_CLIENT) {
+            refused_at = directory_position_read(request->service->engine);
+            request->err.code = OK;
+            code = check_signature(request, &view, &claim);
+        }
+        return request_member_authenticated(request, code, claim.access_key_id, &refused_at);
+    }
+    if (code == OK && is_revoked_elsewhere(request)) {
+        request->caller = NULL;
+        code = ERR_UNRECOGNIZED_CLIENT;
     }
     return code == OK ? request_next(request, AT_THROTTLE) : request_fail(request, code);
 }

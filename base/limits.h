@@ -75,6 +75,7 @@ enum {
     LIMIT_LIST_SCAN = 5000,
     LIMIT_FILTERS = 10, /* from the service: filters of a call, and values of a filter */
     LIMIT_FILTER_VALUE = 512,
+    LIMIT_TOUCHES = 512,   /* days of access in one command; few enough to apply in milliseconds */
     LIMIT_BATCH_GET = 20,  /* from the service: secrets that one call reads */
     LIMIT_PASSWORD = 4096, /* from the service: length, and characters excluded */
     LIMIT_ROTATION_DAYS = 1000,

@@ -3,6 +3,7 @@
 #include "api/operations/op.h"
 #include "api/peer/key_changes.h"
 #include "base/log.h"
+#include "jobs/document_call.h"
 #include "storage/engine/key.h"
 #include "storage/groups/groups.h"
 #include "storage/key_copies.h"
@@ -13,7 +14,7 @@
 enum {
     REST_MS = 1000,
     /* These rates limit the traffic of a region with very many keys. */
-    CHANGED_BYTES_PER_MS = 1024,
+    CHANGED_BYTES_PER_MS = DOCUMENT_BYTES_PER_MS,
     REPEATED_BYTES_PER_MS = 32,
     ARENA_MAX = 32 * KEY_COPIES_BYTES_MAX,
 };
@@ -70,18 +71,6 @@ static enum errc find_receivers(struct key_copy_sender *sender, const struct vie
     return code;
 }
 
-static struct peer_call *new_call(const char *region, const char *document) {
-    struct peer_call *call = peer_call_to(region, KEY_COPIES_PATH, "application/json");
-
-    if (call != NULL) {
-        buf_append_str(&call->body, "{\"document\":\"");
-        buf_append_str(&call->body, document);
-        buf_append_str(&call->body, "\"}");
-        call->timeout_ms = LIMIT_KEY_CALL_MS + (unsigned)(call->body.len / CHANGED_BYTES_PER_MS);
-    }
-    return call;
-}
-
 static void send_where_due(struct key_copy_sender *sender, const char *document) {
     const uint64_t now_ms = job_now_ms(sender->job);
     const size_t len = strlen(document);
@@ -92,7 +81,7 @@ static void send_where_due(struct key_copy_sender *sender, const char *document)
         const struct key_copy_receiver *receiver = &sender->receivers[i];
 
         if (receiver->digest != digest || receiver->repeat_ms <= now_ms) {
-            calls[i] = new_call(receiver->region, document);
+            calls[i] = document_call_new(receiver->region, KEY_COPIES_PATH, document);
         }
     }
     (void)job_call(sender->job, calls, sender->n_receivers);

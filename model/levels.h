@@ -72,6 +72,8 @@ enum {
     LEVEL_OF_PLAIN_PROMOTIONS = 12,
     /* The id of a recorded use can also be the directory name of a role. */
     LEVEL_OF_ROLE_USES = 12,
+    /* The members of a failover group send each other the days on which secrets were read. */
+    LEVEL_OF_SHARED_DAYS = 12,
     /* Every member of a failover group continues a list or a watch that another one has begun. */
     LEVEL_OF_SHARED_TOKENS = 12,
     /* A failover group tells a restart from a restore, and takes back a voter that has lost it. */

@@ -3,6 +3,7 @@
 #include "api/copies/copier.h"
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
+#include "jobs/access_day_sender.h"
 #include "jobs/identity_keeper.h"
 #include "jobs/key_copy_sender.h"
 #include "jobs/key_syncer.h"
@@ -41,6 +42,7 @@ void jobs_start(struct parts *parts) {
                                   .regions = service->regions,
                                   .shares_identities = service->identity_home != NULL};
     const struct job_binding bindings[JOB_KINDS] = {
+        [JOB_ACCESS_DAYS] = {access_days_job, service},
         [JOB_BACKLOG] = {backlog_job, service->board},
         [JOB_CENSUS] = {census_job, parts->telemetry.census},
         [JOB_COMPARISONS] = {anti_entropy_job, &options->comparisons},

@@ -2,6 +2,7 @@
 
 #include "api/access/key_questions.h"
 #include "api/admin/admin.h"
+#include "api/admin/groups/group_access_days.h"
 #include "api/invitations.h"
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
@@ -132,6 +133,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/groups/conflicts", PEER_TRUSTED, .op = &op_admin_list_group_conflicts},
     {"POST", "/v1/groups/resolve", PEER_TRUSTED, .op = &op_admin_resolve_group_conflict},
     {"POST", "/v1/groups/value", PEER_TRUSTED, .op = &op_admin_restore_group_value},
+    {"POST", ACCESS_DAYS_PATH, PEER_TRUSTED, .op = &op_admin_store_access_days},
     {"POST", GROUP_PROBE_PATH, PEER_TRUSTED, .handle = probe_handle},
     {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
     {"POST", KEY_EXCHANGE_PATH, PEER_TRUSTED, .op = &op_admin_exchange_keys},

@@ -80,16 +80,23 @@ static enum step_result ask_member(struct request *request, enum route_kind kind
     return request_forward(request, route_to_region(kind, request->signed_region));
 }
 
-/* The signed region may know an access key that this region does not know yet. It may also be
- * behind, so it is not asked about a key that this region knows to be revoked. */
+/* The signed region may know credentials that this region does not know yet. It may also be behind,
+ * and must not revive revoked ones. It finds that out from `refused_at`, but a deactivation can
+ * take effect without a position, and the identities need not be a group. */
 enum step_result request_member_authenticated(struct request *request, enum errc code,
-                                              const char *access_key_id) {
+                                              const char *access_key_id,
+                                              const struct directory_position *refused_at) {
     if (code == OK) {
         return request_next(request, AT_PLACE);
     }
-    return may_ask_member(request) && !signer_is_revoked(request->service->engine, access_key_id)
-               ? ask_member(request, ROUTE_REGION)
-               : request_fail(request, code);
+    if (!may_ask_member(request) || signer_is_revoked(request->service->engine, access_key_id)) {
+        return request_fail(request, code);
+    }
+    struct route route = route_to_region(ROUTE_REGION, request->signed_region);
+
+    route.refused_at = *refused_at;
+    request->has_asked_member = true;
+    return request_forward(request, route);
 }
 
 static enum step_result not_covered(struct request *request) {

@@ -15,9 +15,11 @@
 
 /* Sets request->signed_region if this region may have to answer for the secrets of `region`. */
 MUSTCHECK enum errc request_find_member(struct request *request, const char *region);
-/* Continues a request for another member after its authentication has returned `code`. */
+/* Continues a request for another member after its authentication has returned `code`. If the
+ * credentials are unknown, `refused_at` is the position of the identities that lack them. */
 enum step_result request_member_authenticated(struct request *request, enum errc code,
-                                              const char *access_key_id);
+                                              const char *access_key_id,
+                                              const struct directory_position *refused_at);
 /* Returns true if the call to the signed region has failed, and this region decides instead. */
 bool request_member_is_silent(const struct request *request);
 enum step_result request_stand_in(struct request *request);

@@ -3,6 +3,7 @@
 #ifndef API_ROUTING_ROUTE_H
 #define API_ROUTING_ROUTE_H
 
+#include "api/access/directory_position.h"
 #include "crypto/sigv4/sigv4.h"
 
 #include <stdint.h>
@@ -22,6 +23,9 @@ struct route {
     char region[SIGV4_SCOPE_MAX + 1]; /* "" unless the route leaves this region */
     uint64_t node;                    /* 0 except for ROUTE_NODE */
     uint64_t deposed_ms; /* when this node saw the leader or the primary lose its role, or 0 */
+    /* This member does not accept the caller's credentials, and asks the signing region in case
+     * that region has newer identities. The position is that of this member's identities. */
+    struct directory_position refused_at;
 };
 
 static inline struct route route_here(void) {

@@ -1,5 +1,6 @@
 #include "api/sts/sts_session.h"
 
+#include "api/access/directory_position.h"
 #include "api/access/managed_policy.h"
 #include "api/access/used_keys.h"
 #include "api/iam/iam_directory.h"
@@ -211,12 +212,35 @@ enum errc sts_check_factor(struct op_context *context, const char *device, const
                    "MultiFactorAuthentication failed with invalid MFA one time pass code.");
 }
 
+/* A home that is cut off can have a role, or a trust policy, that the other members never get. A
+ * session would either stop working, or keep a right that was never granted. */
+static enum errc check_role_is_confirmed(struct op_context *context, const char *name) {
+    Redoubt__DirectoryEntry *entry = NULL;
+    bool is_unconfirmed = false;
+    enum errc code = view_directory_entry(context->view, name, &entry);
+
+    if (entry != NULL) {
+        code = directory_entry_is_unconfirmed(context->view, entry->revision, &is_unconfirmed);
+    }
+    redoubt__directory_entry__free_unpacked(entry, NULL);
+    if (code != OK || !is_unconfirmed) {
+        return code == OK ? OK : err_default(context->err, code);
+    }
+    context->awaits_arrival = true;
+    return err_set(context->err, ERR_UNAVAILABLE,
+                   "The latest change of the role has not reached a majority of the regions, so %s "
+                   "issues no session for it. Try another region, or see `redoubt status`.",
+                   context->region);
+}
+
 enum errc sts_issue(struct op_context *context, Redoubt__Session *session, int64_t seconds,
                     struct sts_issued **ret) {
     struct sts_issued *issued = arena_alloc(context->arena, sizeof(*issued));
     struct secret *secret = arena_alloc(context->arena, sizeof(*secret));
     struct session_credentials sealed;
-    enum errc code;
+    const bool is_role =
+        session->entry != NULL && directory_kind_of(session->entry) == DIRECTORY_ROLE;
+    enum errc code = is_role ? check_role_is_confirmed(context, session->entry) : OK;
 
     if (issued == NULL || secret == NULL) {
         return op_no_memory(context);
@@ -225,11 +249,11 @@ enum errc sts_issue(struct op_context *context, Redoubt__Session *session, int64
     session->issued_ms = context->now_ms;
     session->has_expires_ms = true;
     session->expires_ms = (context->now_ms / 1000 + seconds) * 1000; /* as the reply tells it */
-    code = session_seal(context, session, &sealed);
+    code = code == OK ? session_seal(context, session, &sealed) : code;
     if (code != OK) {
         return code;
     }
-    if (session->entry != NULL && directory_kind_of(session->entry) == DIRECTORY_ROLE) {
+    if (is_role) {
         used_keys_note(context->used_keys, session->entry, AWS_STS, context->now_ms);
     }
     *secret =

@@ -1,5 +1,6 @@
 /* SECRET_TOUCH and SECRETS_TOUCH record the day on which a secret was last read. */
 #include "base/limits.h"
+#include "model/levels.h"
 #include "state/commands/apply.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
@@ -47,10 +48,13 @@ void secret_touch_apply(struct txn *txn, const struct apply_context *context,
     touch_note(txn, touch);
 }
 
-/* SECRETS_TOUCH covers all secrets of one batch read. */
+/* SECRETS_TOUCH covers all secrets of one batch read, or a page of another member's days. */
 
-static bool touches_are_valid(const Redoubt__SecretsTouch *touches) {
-    if (touches->n_items == 0 || touches->n_items > LIMIT_BATCH_GET) {
+static bool touches_are_valid(const struct apply_context *context,
+                              const Redoubt__SecretsTouch *touches) {
+    const size_t n_max = context->level >= LEVEL_OF_SHARED_DAYS ? LIMIT_TOUCHES : LIMIT_BATCH_GET;
+
+    if (touches->n_items == 0 || touches->n_items > n_max) {
         return false;
     }
     for (size_t i = 0; i < touches->n_items; i++) {
@@ -63,7 +67,7 @@ static bool touches_are_valid(const Redoubt__SecretsTouch *touches) {
 
 void secrets_touch_apply(struct txn *txn, const struct apply_context *context,
                          const Redoubt__SecretsTouch *touches, Redoubt__Result *result) {
-    if (!touches_are_valid(touches)) {
+    if (!touches_are_valid(context, touches)) {
         refuse_malformed(result);
         return;
     }

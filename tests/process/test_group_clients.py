@@ -41,7 +41,8 @@ def create_user(cluster, name, *statements):
 
 
 def client_of(cluster, key, region, via):
-    return cluster.client(region, via=via, access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])
+    return cluster.client(region, via=via, access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"],
+                          session_token=key.get("SessionToken"))
 
 
 def update(cluster, *options):
@@ -97,25 +98,127 @@ def test_clients_of_a_replaced_region_need_no_change():
         assert f"former member {EAST}" in groups.run(cluster, WEST, "failover-group", "show", GROUP).stdout
 
 
+TRUST = json.dumps({"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": ACCOUNT}}})
+
+
+def assume(cluster, key, role, region=EAST):
+    sts = cluster.client(region, service="sts", access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])
+    return sts.assume_role(RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{role}", RoleSessionName="test")["Credentials"]
+
+
 @pytest.mark.only_simulated
-@pytest.mark.parametrize("how", ["delete", "deactivate"])
-def test_a_signing_region_that_is_behind_does_not_revive_a_key(how):
-    """The disk of WEST hangs. That region still answers reads, but cannot store the revocation."""
+def test_a_signing_region_that_is_behind_revives_no_credentials():
+    """The disk of WEST hangs. That region still answers reads, but cannot store the revocations."""
     with deployment(has_faults=False) as cluster:
-        key = create_user(cluster, "app", {"Effect": "Allow", "Action": "*", "Resource": "*"})
-        iam, named = cluster.client(EAST, service="iam"), {"UserName": "app", "AccessKeyId": key["AccessKeyId"]}
-        client_of(cluster, key, WEST, WEST).get_secret_value(SecretId="app/db")
+        iam = cluster.client(EAST, service="iam")
+        iam.create_role(RoleName="app", AssumeRolePolicyDocument=TRUST)
+        deleted, inactive = (create_user(cluster, name, {"Effect": "Allow", "Action": "*", "Resource": "*"}) for name in ("deleted", "inactive"))
+        session = assume(cluster, deleted, "app")
+        assert code_of(client_of(cluster, session, WEST, WEST).get_secret_value, SecretId="app/db") == "AccessDeniedException"
+        client_of(cluster, deleted, WEST, WEST).get_secret_value(SecretId="app/db")
         simulator.set_disk(cluster.simulated_host(WEST), math.inf)
         try:
-            if how == "delete":
-                iam.delete_access_key(**named)
-            else:
-                iam.update_access_key(**named, Status="Inactive")
+            iam.delete_access_key(UserName="deleted", AccessKeyId=deleted["AccessKeyId"])
+            iam.update_access_key(UserName="inactive", AccessKeyId=inactive["AccessKeyId"], Status="Inactive")
+            iam.delete_role(RoleName="app")
             time.sleep(2)
-            for via in (EAST, EUROPE):
+            for key, via in itertools.product((deleted, inactive, session), (EAST, EUROPE)):
                 assert code_of(client_of(cluster, key, WEST, via).get_secret_value, SecretId="app/db") == "UnrecognizedClientException"
         finally:
             simulator.set_disk(cluster.simulated_host(WEST))
+
+
+@pytest.mark.only_simulated
+def test_a_member_that_is_behind_asks_the_signing_region_about_new_credentials():
+    with deployment(has_faults=False) as cluster:
+        simulator.set_disk(cluster.simulated_host(EUROPE), math.inf)
+        try:
+            iam = cluster.client(EAST, service="iam")
+            iam.create_user(UserName="new")
+            iam.attach_user_policy(UserName="new", PolicyArn="arn:aws:iam::aws:policy/SecretsManagerReadWrite")
+            key = iam.create_access_key(UserName="new")["AccessKey"]
+            assert client_of(cluster, key, EAST, EUROPE).get_secret_value(SecretId="app/db")["SecretString"] == "first"
+        finally:
+            simulator.set_disk(cluster.simulated_host(EUROPE))
+
+
+def test_a_home_that_is_cut_off_issues_no_session_for_a_role_that_only_it_has():
+    with deployment() as cluster:
+        iam = cluster.client(EAST, service="iam")
+        iam.create_role(RoleName="old", AssumeRolePolicyDocument=TRUST)
+        key = create_user(cluster, "app", {"Effect": "Allow", "Action": "*", "Resource": "*"})
+        isolate(cluster, EAST)
+        assert code_of(iam.create_role, RoleName="new", AssumeRolePolicyDocument=TRUST) == "ServiceUnavailable"
+        assert iam.get_role(RoleName="new")["Role"]["RoleName"] == "new"
+        with pytest.raises(botocore.exceptions.ClientError, match="has not reached a majority"):
+            assume(cluster, key, "new")
+        session = assume(cluster, key, "old")
+        assert code_of(client_of(cluster, session, WEST, WEST).get_secret_value, SecretId="app/db") == "AccessDeniedException"
+
+
+# ---- days of access ----
+
+def days_in(cluster, region, name):
+    """Returns the day of the secret, and the days of its versions by their labels."""
+    client = cluster.client(region)
+    versions = client.list_secret_version_ids(SecretId=name)["Versions"]
+    return client.describe_secret(SecretId=name).get("LastAccessedDate"), {row["VersionStages"][0]: row.get("LastAccessedDate") for row in versions}
+
+
+def test_the_day_of_a_read_outlives_the_member_that_answered():
+    with deployment() as cluster:
+        client = cluster.client(EAST)
+        client.put_secret_value(SecretId="app/db", SecretString="second")
+        client.create_secret(Name="app/unused", SecretString="x")
+        client.create_secret(Name="outside", SecretString="x", AddReplicaRegions=[{"Region": WEST}])
+        cluster.wait_idle()
+        root = botocore.credentials.Credentials(cluster.access_key, cluster.secret_key)
+        watcher = Watcher(cluster.endpoint(EAST), EAST, root, Prefix="app/").begin()
+        cluster.kill(EUROPE)
+        client.get_secret_value(SecretId="outside")
+        cluster.client(WEST).get_secret_value(SecretId="app/db", VersionStage="AWSPREVIOUS")
+        today, versions = read = days_in(cluster, WEST, "app/db")
+        assert today is not None and versions == {"AWSCURRENT": None, "AWSPREVIOUS": today}
+        eventually(lambda: days_in(cluster, EAST, "app/db") == read, what="the day in the primary")
+        assert days_in(cluster, WEST, "outside")[0] is None
+
+        cluster.kill(WEST)
+        cluster.start(EUROPE)
+        cluster.spoil({})
+        eventually(lambda: days_in(cluster, EUROPE, "app/db") == read, what="the day in a member that has never heard the reader")
+        assert days_in(cluster, EUROPE, "app/unused")[0] is None
+        assert watcher.poll() == {}
+
+
+@pytest.mark.only_simulated
+def test_the_days_of_many_secrets_travel_in_pages():
+    with deployment(has_faults=False) as cluster:
+        names = [f"app/{i:03}" for i in range(300)]
+        writer, reader = cluster.client(EAST), cluster.client(EUROPE)
+        for name in names:
+            writer.create_secret(Name=name, SecretString="x")
+        groups.wait_settled(cluster, EAST)
+        for name in names:
+            reader.get_secret_value(SecretId=name)
+
+        def read_names():
+            pages = cluster.client(WEST).get_paginator("list_secrets").paginate(Filters=[{"Key": "name", "Values": ["app/"]}])
+            return sorted(row["Name"] for page in pages for row in page["SecretList"] if "LastAccessedDate" in row)
+        eventually(lambda: read_names() == names, every=1, what="the days of all secrets")
+
+
+@pytest.mark.only_simulated
+def test_a_day_of_a_wrong_clock_does_not_spread():
+    with deployment(has_faults=False) as cluster:
+        cluster.client(EAST).create_secret(Name="app/other", SecretString="x")
+        groups.wait_settled(cluster, EAST)
+        for shift in (10 * 86400, 0):
+            for host in (0, cluster.simulated_host(WEST)):
+                simulator.set_clock(host, shift)
+            cluster.client(WEST).get_secret_value(SecretId="app/db" if shift else "app/other")
+        today = eventually(lambda: days_in(cluster, EAST, "app/other")[0], what="the right day")
+        assert days_in(cluster, WEST, "app/db")[0] > today
+        assert days_in(cluster, EAST, "app/db") == (None, {"AWSCURRENT": None})
 
 
 # ---- page tokens ----

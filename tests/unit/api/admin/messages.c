@@ -547,6 +547,7 @@ static const struct pinned_op {
      "{group:s!,account:s,name:s!,document:s!,value:s,caller:s,principal:s}", NULL},
     {"ExchangeKeys", "POST /v1/keys/exchange", "{document:s!,principal:s}", NULL},
     {"CheckKeyAccess", "POST /v1/keys/check", "{document:s!}", "{answers:s}"},
+    {"StoreAccessDays", "POST /v1/groups/access-days", "{document:s!}", NULL},
     {"StoreKeyCopies", "POST /v1/keys/copies", "{document:s!,principal:s}", NULL},
     {"ReadGroupState", "POST /v1/groups/state", "{group:s!}",
      "{group:s,log:s,own:s,now_ms:n,level:n,paused:s}"},

@@ -184,6 +184,7 @@ static const struct expected {
     /* A region gets the material of the multi-Region keys that it proves to have. */
     {"POST", "/v1/keys/exchange", true, false, false},
     {"POST", "/v1/keys/check", true, false, false},
+    {"POST", "/v1/groups/access-days", true, false, false},
     {"POST", "/v1/keys/copies", true, false, false},
     /* Any peer learns the time, and whether this node is ready. */
     {"POST", "/v1/vitals", true, true, false},
