@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "jobs/document_call.h"
 #include "storage/engine/key.h"
-#include "storage/groups/groups.h"
+#include "storage/groups/group_role.h"
 #include "storage/key_copies.h"
 
 #include <stdio.h>
@@ -23,6 +23,7 @@ struct key_copy_receiver {
     char region[LIMIT_REGION_NAME + 1];
     uint64_t digest;    /* identifies the copies that were last sent */
     uint64_t repeat_ms; /* monotonic; the time at which the same copies are sent again */
+    bool is_silent;     /* the latest call has failed */
 };
 
 struct key_copy_sender {
@@ -71,6 +72,79 @@ static enum errc find_receivers(struct key_copy_sender *sender, const struct vie
     return code;
 }
 
+/* --- the copies of regions that cannot send their own --- */
+
+static bool cannot_send(const struct key_copy_sender *sender, const Redoubt__GroupConfig *config,
+                        const char *region) {
+    for (size_t i = 0; group_find_member(config, region) != NULL && i < sender->n_receivers; i++) {
+        if (strcmp(sender->receivers[i].region, region) == 0) {
+            return sender->receivers[i].is_silent;
+        }
+    }
+    return group_keeps_name(config, region);
+}
+
+/* Returns true if the receiver needs the copies of `region` for the group at `place`, and for no
+ * earlier group. */
+static bool is_first_to_miss(const struct key_copy_sender *sender, const Redoubt__Groups *groups,
+                             size_t place, const char *receiver, const char *region) {
+    for (size_t i = 0; i <= place; i++) {
+        const Redoubt__GroupConfig *config = groups->items[i]->config;
+
+        if (group_find_member(config, receiver) != NULL && cannot_send(sender, config, region)) {
+            return i == place;
+        }
+    }
+    return false;
+}
+
+/* A failed call is repeated after the next one with this region's own copies. */
+static void pass_on(struct key_copy_sender *sender, struct key_copy_receiver *receiver,
+                    const char *region) {
+    AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;
+    struct view *view = view_new(sender->service->engine);
+    const bool is_read =
+        view != NULL && view_key_copies(view, region, &copies) == OK && copies != NULL;
+    struct arena arena;
+
+    view_free(view);
+    arena_init(&arena, ARENA_MAX);
+    const char *document = is_read ? op_pack(&arena, &copies->base) : NULL;
+    struct peer_call *call =
+        document != NULL ? document_call_new(receiver->region, KEY_COPIES_PATH, document) : NULL;
+
+    if (call != NULL) {
+        (void)job_call(sender->job, &call, 1);
+        receiver->repeat_ms += strlen(document) / REPEATED_BYTES_PER_MS;
+    }
+    peer_call_free(call);
+    arena_fini(&arena);
+}
+
+/* A member that has joined after the loss of a region answers for that region too. It can get the
+ * policies of that region's keys only from the other members. */
+static void pass_on_all(struct key_copy_sender *sender, struct key_copy_receiver *receiver) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    struct view *view = view_new(sender->service->engine);
+    const bool is_read = view != NULL && view_groups(view, &groups) == OK && groups != NULL;
+
+    view_free(view);
+    for (size_t i = 0; is_read && i < groups->n_items; i++) {
+        const Redoubt__GroupConfig *config = groups->items[i]->config;
+
+        for (size_t k = 0; k < config->n_members + config->n_kept_names; k++) {
+            const char *region = k < config->n_members ? config->members[k]->region
+                                                       : config->kept_names[k - config->n_members];
+
+            if (is_first_to_miss(sender, groups, i, receiver->region, region)) {
+                pass_on(sender, receiver, region);
+            }
+        }
+    }
+}
+
+/* --- this region's copies --- */
+
 static void send_where_due(struct key_copy_sender *sender, const char *document) {
     const uint64_t now_ms = job_now_ms(sender->job);
     const size_t len = strlen(document);
@@ -87,10 +161,16 @@ static void send_where_due(struct key_copy_sender *sender, const char *document)
     (void)job_call(sender->job, calls, sender->n_receivers);
     for (size_t i = 0; i < sender->n_receivers; i++) {
         if (calls[i] != NULL) {
+            sender->receivers[i].is_silent = !peer_call_has_succeeded(calls[i]);
             sender->receivers[i].digest = digest;
             sender->receivers[i].repeat_ms =
                 now_ms + len / REPEATED_BYTES_PER_MS +
-                (peer_call_has_succeeded(calls[i]) ? LIMIT_KEY_COMPARE_MS : REST_MS);
+                (sender->receivers[i].is_silent ? REST_MS : LIMIT_KEY_COMPARE_MS);
+        }
+    }
+    for (size_t i = 0; i < sender->n_receivers; i++) {
+        if (calls[i] != NULL && !sender->receivers[i].is_silent) {
+            pass_on_all(sender, &sender->receivers[i]);
         }
         peer_call_free(calls[i]);
     }

@@ -246,9 +246,5 @@ void txn_put_key_copies(struct txn *txn, const Redoubt__KeyCopies *copies) {
     struct key key;
 
     CHECK(key_of(&key, copies->region));
-    if (copies->n_keys == 0 && !copies->is_too_large) {
-        txn_delete(txn, &key);
-    } else {
-        txn_put(txn, &key, RECORD_KEY_COPIES, &copies->base);
-    }
+    txn_put(txn, &key, RECORD_KEY_COPIES, &copies->base);
 }

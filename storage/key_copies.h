@@ -22,7 +22,7 @@ const Redoubt__KeyCopy *key_copies_find(const Redoubt__KeyCopies *copies, const 
 MUSTCHECK enum errc key_copies_of_own_keys(const struct view *view, const char *region,
                                            struct arena *arena, Redoubt__KeyCopies *ret);
 
-/* *ret is NULL if `region` has sent no key. */
+/* *ret is NULL if no copy has arrived. A region without customer keys has an empty copy. */
 MUSTCHECK enum errc view_key_copies(const struct view *view, const char *region,
                                     Redoubt__KeyCopies **ret);
 void key_copies_release(Redoubt__KeyCopies **copies);

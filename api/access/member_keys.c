@@ -1,11 +1,9 @@
 #include "api/access/member_keys.h"
 
 #include "api/access/key_questions.h"
-#include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_quorum.h"
 #include "storage/kms_regions.h"
-#include "storage/vault.h"
 
 #include <string.h>
 
@@ -14,38 +12,25 @@ struct check {
     const Redoubt__SecretRef *ref;
     const Redoubt__GroupConfig *config;
     const Redoubt__Grouped *grouped;
-    /* The id of this region's key and then its aliases, as a page sends them to the members. */
-    const char *hints[LIMIT_GROUP_KEY_HINTS];
-    size_t n_hints;
+    struct group_key_hints hints; /* as a page would send them to the members */
 };
 
-static bool add_alias(void *arg, const char *alias, const char *key_id) {
-    struct check *check = arg;
-
-    if (strcmp(key_id, check->hints[0]) == 0) {
-        check->hints[check->n_hints++] = arena_strdup(check->context->arena, alias);
-    }
-    return check->n_hints < LIMIT_GROUP_KEY_HINTS;
+static void check_fini(struct check *check) {
+    group_key_hints_fini(&check->hints);
 }
 
 /* Finds no hints if this region lacks the key too. The operation refuses that itself. */
 static enum errc find_hints(struct check *check) {
     struct op_context *context = check->context;
-    AUTO(text_release) char *key_id = NULL;
     const char *key = NULL;
-    struct err ignored;
 
-    if (!group_key_in(check->config, check->grouped, context->region, &key) || key == NULL ||
-        vault_resolve_any_key(context->view, check->ref->account, key, &key_id, &ignored) != OK) {
+    if (!group_key_in(check->config, check->grouped, context->region, &key) || key == NULL) {
         return OK;
     }
-    check->hints[check->n_hints++] = arena_strdup(context->arena, key_id);
     const enum errc code =
-        check->hints[0] != NULL
-            ? view_each_alias(context->view, check->ref->account, "", add_alias, check)
-            : OK;
+        group_key_hints_find(context->view, check->ref->account, key, &check->hints);
 
-    return code == OK ? op_done(context) : err_default(context->err, code);
+    return code == OK ? OK : err_default(context->err, code);
 }
 
 /* Sets *ret to false only if the member says that it has no key of that name. */
@@ -78,8 +63,8 @@ static enum errc may_store(const struct check *check, const char *region, bool *
             return code;
         }
     }
-    for (size_t i = 0; code == OK && !*ret && i < check->n_hints; i++) {
-        const char *hint = check->hints[i];
+    for (size_t i = 0; code == OK && !*ret && i < check->hints.n; i++) {
+        const char *hint = check->hints.names[i];
         const char *mapped = group_key_mapped(check->config, check->context->region, hint, region);
 
         if (mapped != NULL || i > 0 || kms_id_is_multi_region(hint)) {
@@ -95,12 +80,13 @@ static bool can_ask(const struct op_context *context) {
 
 enum errc member_keys_check(struct op_context *context, const Redoubt__SecretRef *ref,
                             const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped) {
+    AUTO(check_fini)
     struct check check = {.context = context, .ref = ref, .config = config, .grouped = grouped};
     enum errc code = config->acks_majority && can_ask(context) ? find_hints(&check) : OK;
     size_t n_able = group_count_voters(config);
     const char *unable = NULL;
 
-    for (size_t i = 0; code == OK && check.n_hints > 0 && i < config->n_members; i++) {
+    for (size_t i = 0; code == OK && check.hints.n > 0 && i < config->n_members; i++) {
         const char *region = config->members[i]->region;
         bool is_able = true;
 

@@ -127,8 +127,29 @@ static enum errc check_signed_here(const struct op_context *context, const Redou
     return code == OK ? key_access_to_version(&here, secret, version) : code;
 }
 
-/* Evaluates this region's copy of the key that `question` names. Leaves *ret as it is if there is
- * no such copy. */
+/* Refuses if the copy of a region's keys is missing although that region sends copies. This region
+ * may have joined after the other one was lost. A member of a former release sends no copies,
+ * and is not in the group of the identities. */
+static enum errc check_missing_copy(struct op_context *context, const char *region) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_all_groups(context->view, &groups);
+
+    if (code != OK) {
+        return err_default(context->err, code);
+    }
+    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
+        const Redoubt__GroupConfig *config = groups->items[i]->config;
+
+        if (config_is_of_identities(config) ? group_has_name(config, region)
+                                            : group_keeps_name(config, region)) {
+            return ERR_ACCESS_DENIED;
+        }
+    }
+    return OK;
+}
+
+/* Evaluates this region's copy of the key that `question` names. Leaves *ret as it is if the other
+ * region has no such key. */
 static enum errc check_copy(struct op_context *context, const Redoubt__KeyQuestion *question,
                             enum key_answer *ret) {
     AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;
@@ -136,9 +157,11 @@ static enum errc check_copy(struct op_context *context, const Redoubt__KeyQuesti
     char owner[LIMIT_ACCOUNT + 1];
     enum errc code = view_key_copies(context->view, place.region, &copies);
 
-    if (code != OK || copies == NULL || question->key == NULL ||
-        kms_key_or_default(question->key) == NULL) {
+    if (code != OK || question->key == NULL || kms_key_or_default(question->key) == NULL) {
         return code != OK ? err_default(context->err, code) : OK;
+    }
+    if (copies == NULL) {
+        return check_missing_copy(context, place.region);
     }
     const Redoubt__KeyCopy *copy =
         key_copies_find(copies, vault_account_of(question->key, owner) ? owner : place.account,

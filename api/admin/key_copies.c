@@ -3,6 +3,7 @@
 
 #include "api/admin/admin.h"
 #include "api/peer/key_changes.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -22,18 +23,21 @@ static enum errc store_key_copies(struct task *task) {
         return code;
     }
     if (!key_copies_are_valid(copies) || in->principal == NULL ||
-        strcmp(copies->region, in->principal) != 0) {
-        return err_set(task->err, ERR_MALFORMED, "\"document\" must describe the sender's keys.");
+        strcmp(copies->region, task->service->region) == 0) {
+        return err_set(task->err, ERR_MALFORMED,
+                       "\"document\" must describe the keys of another region.");
     }
     code = view_key_copies(task->context->view, copies->region, &stored);
-    const char *before = stored != NULL ? op_pack(task->arena, &stored->base) : NULL;
-    const bool is_unchanged = before != NULL
-                                  ? strcmp(before, in->document) == 0
-                                  : stored == NULL && copies->n_keys == 0 && !copies->is_too_large;
+    if (code != OK || stored == NULL) {
+        return code != OK ? code
+                          : task_propose(task, COMMAND_KEY_COPIES_SET, &copies->base, task_done);
+    }
+    /* A third region's copy may be older than the stored one, so only the owner replaces it. */
+    const char *before = op_pack(task->arena, &stored->base);
+    const bool stays =
+        strcmp(copies->region, in->principal) != 0 || texts_are_equal(before, in->document);
 
-    return code != OK || is_unchanged
-               ? code
-               : task_propose(task, COMMAND_KEY_COPIES_SET, &copies->base, task_done);
+    return stays ? OK : task_propose(task, COMMAND_KEY_COPIES_SET, &copies->base, task_done);
 }
 
 /* The sender's audit trail has each change of a key, with its caller. */

@@ -5,6 +5,7 @@
 #include "replication/wire.h"
 #include "state/commands/groups/group_report.h"
 #include "state/commands/state.h"
+#include "storage/groups/group_keys.h"
 #include "storage/vault.h"
 
 #include <stdio.h>
@@ -23,9 +24,8 @@ struct writer {
     size_t n_items;
     enum errc code;
     /* The names of the KMS key that the last secret used. Most secrets of a page share it. */
-    char *key;                          /* owned; as the secret names it */
-    char *hints[LIMIT_GROUP_KEY_HINTS]; /* owned; the key's id, and then its aliases */
-    size_t n_hints;
+    char *key; /* owned; as the secret names it */
+    struct group_key_hints hints;
 };
 
 /* The decrypted values of one secret. */
@@ -45,19 +45,7 @@ static void values_fini(struct values *values) {
 static void forget_hints(struct writer *writer) {
     free(writer->key);
     writer->key = NULL;
-    while (writer->n_hints > 0) {
-        free(writer->hints[--writer->n_hints]);
-    }
-}
-
-static bool add_alias(void *arg, const char *alias, const char *key_id) {
-    struct writer *writer = arg;
-
-    if (strcmp(key_id, writer->hints[0]) == 0 && strcmp(alias, VAULT_DEFAULT_ALIAS) != 0) {
-        writer->hints[writer->n_hints] = strdup(alias);
-        writer->n_hints += writer->hints[writer->n_hints] != NULL ? 1 : 0;
-    }
-    return writer->n_hints < LIMIT_GROUP_KEY_HINTS;
+    group_key_hints_fini(&writer->hints);
 }
 
 /* Without hints the receiver may not find its key. The name is then pending and sent again, so an
@@ -65,19 +53,13 @@ static bool add_alias(void *arg, const char *alias, const char *key_id) {
 static void find_hints(struct writer *writer, const char *key) {
     const struct view *view = writer->message->view;
     const char *account = writer->message->group->config->account;
-    struct err unused;
 
     if (texts_are_equal(writer->key, key)) {
         return;
     }
     forget_hints(writer);
     writer->key = strdup(key);
-    if (vault_resolve_any_key(view, account, key, &writer->hints[0], &unused) == OK) {
-        writer->n_hints = 1;
-        if (view_each_alias(view, account, "", add_alias, writer) != OK) {
-            forget_hints(writer);
-        }
-    }
+    (void)group_key_hints_find(view, account, key, &writer->hints);
 }
 
 static enum errc open_value(const struct group_message *message, const Redoubt__Secret *secret,
@@ -167,8 +149,8 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
     }
     if (code == OK && secret->kms_key_id != NULL) {
         find_hints(writer, secret->kms_key_id);
-        item->key_hints = writer->hints;
-        item->n_key_hints = writer->n_hints;
+        item->key_hints = writer->hints.names;
+        item->n_key_hints = writer->hints.n;
     }
     code = code == OK ? append_item(writer, item) : code;
     values_fini(&values);

@@ -54,15 +54,6 @@ static const char *write_arn(const struct function_parts *parts, const char *reg
     return room;
 }
 
-static bool is_or_was_member(const Redoubt__GroupConfig *config, const char *region) {
-    for (size_t i = 0; i < config->n_former_members; i++) {
-        if (strcmp(config->former_members[i], region) == 0) {
-            return true;
-        }
-    }
-    return group_find_member(config, region) != NULL;
-}
-
 const char *group_function_in(const Redoubt__GroupConfig *config, const char *function,
                               const char *region, char room[FUNCTION_ARN_ROOM]) {
     struct function_parts parts, mapped;
@@ -75,8 +66,9 @@ const char *group_function_in(const Redoubt__GroupConfig *config, const char *fu
             return write_arn(&mapped, or_else(mapped.region, region), config->account, room);
         }
     }
-    return is_or_was_member(config, parts.region) ? write_arn(&parts, region, config->account, room)
-                                                  : function;
+    return group_find_member(config, parts.region) != NULL || group_had_member(config, parts.region)
+               ? write_arn(&parts, region, config->account, room)
+               : function;
 }
 
 enum errc group_function_map(const struct view *view, const char *account, const char *name,

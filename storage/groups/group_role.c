@@ -103,6 +103,15 @@ bool group_has_name(const Redoubt__GroupConfig *config, const char *region) {
     return group_find_member(config, region) != NULL || group_keeps_name(config, region);
 }
 
+bool group_had_member(const Redoubt__GroupConfig *config, const char *region) {
+    for (size_t i = 0; i < config->n_former_members; i++) {
+        if (strcmp(config->former_members[i], region) == 0) {
+            return group_find_member(config, region) == NULL;
+        }
+    }
+    return group_keeps_name(config, region);
+}
+
 Redoubt__GroupPeer *group_peer(const Redoubt__GroupLog *log, const char *region) {
     for (size_t i = 0; i < log->n_peers; i++) {
         if (strcmp(log->peers[i]->region, region) == 0) {

@@ -1,4 +1,5 @@
 """A client of a failover group keeps its signing region, its ARNs, its page tokens and its cursors, whichever member answers."""
+import contextlib
 import http.client
 import http.server
 import itertools
@@ -20,7 +21,7 @@ from cluster import ACCOUNT, BINARY, REGIONS, eventually
 from feed import Watcher, credentials_of
 from groups import EAST, EUROPE, GROUP, WEST
 from test_group_automatic import both_ways, links
-from test_group_home import OUTSIDE, create_group, deployment, isolate
+from test_group_home import OUTSIDE, create_group, deployment, isolate, rebuild
 
 pytestmark = pytest.mark.simulated
 
@@ -96,6 +97,59 @@ def test_clients_of_a_replaced_region_need_no_change():
         update(cluster, "--keep-name", EAST)
         assert cluster.client(WEST).get_secret_value(SecretId=arn)["SecretString"] == OUTSIDE
         assert f"former member {EAST}" in groups.run(cluster, WEST, "failover-group", "show", GROUP).stdout
+
+
+def test_the_key_policy_of_a_lost_region_holds_in_members_that_never_heard_it():
+    """Both users may read only through EAST, whose key refuses one of them. The keys of the other regions refuse nobody."""
+    with deployment(regions=(*REGIONS, OUTSIDE), has_faults=False) as cluster:
+        confined = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": f"arn:aws:secretsmanager:{EAST}:*"}
+        keys = {name: create_user(cluster, name, confined, {"Effect": "Allow", "Action": "kms:*", "Resource": "*"}) for name in ("welcome", "refused")}
+        statements = [{"Effect": effect, "Action": "kms:*", "Resource": "*", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:{who}"}}
+                      for effect, who in (("Allow", "root"), ("Deny", "user/refused"))]
+        for region in cluster.regions:
+            kms = cluster.client(region, service="kms")
+            key = kms.create_key(Policy=json.dumps({"Version": "2012-10-17", "Statement": statements[:2 if region == EAST else 1]}))
+            kms.create_alias(AliasName="alias/apps", TargetKeyId=key["KeyMetadata"]["KeyId"])
+        cluster.client(EAST).create_secret(Name="app/keyed", SecretString="value", KmsKeyId="alias/apps")
+        cluster.wait_idle()
+
+        def check(via):
+            welcome, refused = (client_of(cluster, keys[name], EAST, via) for name in ("welcome", "refused"))
+
+            def is_served():
+                assert code_of(refused.get_secret_value, SecretId="app/keyed") in ("ServiceUnavailable", "AccessDeniedException")
+                with contextlib.suppress(botocore.exceptions.ClientError):
+                    return welcome.get_secret_value(SecretId="app/keyed")["SecretString"] == "value"
+            eventually(is_served, what=f"the value in {via}")
+            assert is_served()
+        lose(cluster, EAST)
+        update(cluster, "--add-region", OUTSIDE)
+        check(OUTSIDE)
+        update(cluster, "--remove-region", EAST)
+        groups.wait_settled(cluster, WEST)
+        check(OUTSIDE)
+
+
+def test_a_rebuilt_member_learns_the_kept_names():
+    """It also learns that EAST had no key, so a user who is confined to that region may use the members' keys."""
+    with deployment(regions=(*REGIONS, OUTSIDE), has_faults=False) as cluster:
+        key = create_user(cluster, "app", {"Effect": "Allow", "Action": ["kms:*", "secretsmanager:*"], "Resource": ["arn:aws:kms:*", f"arn:aws:*:{EAST}:*"]})
+        arn = cluster.client(EAST).describe_secret(SecretId="app/db")["ARN"]
+        lose(cluster, EAST)
+        update(cluster, "--add-region", OUTSIDE)
+        update(cluster, "--remove-region", EAST)
+        groups.wait_settled(cluster, WEST)
+        rebuild(cluster, EUROPE)
+        cluster.start(EUROPE)
+        groups.wait_settled(cluster, WEST)
+        assert cluster.client(EAST, via=EUROPE).get_secret_value(SecretId=arn)["SecretString"] == "first"
+
+        for region in (WEST, EUROPE, OUTSIDE):
+            kms = cluster.client(region, service="kms")
+            kms.create_alias(AliasName="alias/apps", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+        cluster.client(EAST, via=EUROPE).create_secret(Name="app/keyed", SecretString="value", KmsKeyId="alias/apps")
+        time.sleep(10)  # the members repeat the copies of keys so often
+        assert client_of(cluster, key, EAST, EUROPE).get_secret_value(SecretId="app/keyed")["SecretString"] == "value"
 
 
 TRUST = json.dumps({"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": ACCOUNT}}})

@@ -5,20 +5,11 @@
 
 #include <string.h>
 
-static bool was_member(const Redoubt__GroupConfig *config, const char *region) {
-    for (size_t i = 0; i < config->n_former_members; i++) {
-        if (strcmp(config->former_members[i], region) == 0) {
-            return group_find_member(config, region) == NULL;
-        }
-    }
-    return false;
-}
-
 static enum errc check_change(struct task *task, const struct group_names_change *change,
                               const Redoubt__GroupConfig *config) {
     const char *kept = change->kept, *dropped = change->dropped;
 
-    if (kept[0] != '\0' && !was_member(config, kept) && !group_keeps_name(config, kept)) {
+    if (kept[0] != '\0' && !group_had_member(config, kept)) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "%s is not a former member of the group %s, so its name cannot be kept.",
                        kept, config->name);

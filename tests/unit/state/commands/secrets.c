@@ -682,7 +682,7 @@ static void test_touches_are_touches_in_a_row(void **state) {
 static void test_malformed_touches(void **state) {
     struct machine *m = *state;
     Redoubt__SecretTouch *two[] = {touch_of("a", "t1", 100), touch_of("a", "t1", -1)};
-    Redoubt__SecretTouch *many[LIMIT_BATCH_GET + 1];
+    Redoubt__SecretTouch *many[LIMIT_TOUCHES + 1];
     uint64_t before;
 
     for (size_t i = 0; i < ARRAY_LEN(many); i++) {
