@@ -6,9 +6,11 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import time
 from collections.abc import Callable
 
 INSTALL_SECONDS = 600
+RETRY_PAUSES = (5, 30)  # in seconds; a package server can fail for a moment, and a test that is skipped fails CI
 # The versions of conda-forge's packages. AWS's CLI and SDKs, and the languages that run them, are deliberately the newest.
 VERSIONS = {"ansible": "13.4.0", "bubblewrap": "0.11.1", "etcd": "3.4.16", "kubernetes-client": "1.34.3", "kubernetes-helm": "3.19.0",
             "kubernetes-server": "1.34.3", "moto": "5.1.22", "opentofu": "1.11.5", "seaweedfs": "4.18", "terraform-provider-aws": "6.46.0",
@@ -29,7 +31,7 @@ def find_installed(file: str, *packages: str) -> pathlib.Path:
     def install(folder: pathlib.Path) -> None:
         if not shutil.which("micromamba"):
             raise LookupError(f"there is neither `{file.removeprefix('bin/')}` nor micromamba to install it")
-        run("micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge", *packages)
+        run("micromamba", "create", "-y", "-p", folder, "-c", "conda-forge", *packages)
     return cached("+".join(packages).replace("=", "-"), file, install)
 
 
@@ -73,6 +75,19 @@ def cache_folder() -> pathlib.Path:
     return pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "redoubt-tests"
 
 
+def install_with_retries(folder: pathlib.Path, install: Callable[[pathlib.Path], None]) -> None:
+    """Starts again in an empty folder after a command has failed. A missing program or a timeout is final."""
+    for pause in (*RETRY_PAUSES, None):
+        shutil.rmtree(folder, ignore_errors=True)
+        try:
+            return install(folder)
+        except LookupError as error:
+            if pause is None or not isinstance(error.__cause__, subprocess.CalledProcessError):
+                raise
+            print(f"{error}\nTrying again in {pause} s.", file=sys.stderr)
+            time.sleep(pause)
+
+
 def cached(name: str, file: str, install: Callable[[pathlib.Path], None]) -> pathlib.Path:
     """The file in the folder of that name, which `install` fills where it is not there yet, in its own place: its path may be in scripts."""
     cache = cache_folder()
@@ -84,7 +99,6 @@ def cached(name: str, file: str, install: Callable[[pathlib.Path], None]) -> pat
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests that run side by side share the folder
         if half.exists() or not (folder / file).exists():
             half.touch()
-            shutil.rmtree(folder, ignore_errors=True)
-            install(folder)
+            install_with_retries(folder, install)
             half.unlink()
     return folder / file

@@ -4,6 +4,7 @@ import socket
 import pytest
 
 import background
+import programs
 from clock import Clock
 from cluster import Cluster, create_client, eventually
 from databases import free_port
@@ -78,3 +79,18 @@ def test_a_failed_stop_leaves_no_server_running():
     was_running = second.poll() is None
     second.kill()
     assert not was_running
+
+
+def test_an_installation_outlasts_a_short_failure_of_its_server(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    monkeypatch.setattr(programs, "RETRY_PAUSES", (0, 0))
+    outcomes = ["false", "false", "true", "false", "false", "false", "true"]
+
+    def install(folder):
+        folder.mkdir()  # fails if the previous attempt has left its folder
+        programs.run(outcomes.pop(0))
+        (folder / "program").touch()
+    assert programs.cached("flaky", "program", install).exists()
+    with pytest.raises(LookupError, match="cannot install it"):
+        programs.cached("broken", "program", install)
+    assert outcomes == ["true"]
