@@ -287,6 +287,22 @@ def test_two_of_three_regions_return_from_a_power_cut(returning):
             create_user(cluster, WEST, "after")
 
 
+def test_a_region_that_has_replaced_a_lost_one_returns_from_a_power_cut():
+    """The lost region has never answered its replacement, which must stop waiting for that answer when the region is removed."""
+    with deployment(regions=(*REGIONS, OUTSIDE), has_faults=False) as cluster:
+        cluster.kill(EUROPE)
+        groups.command(cluster, EAST, "failover-group", "update", GROUP, "--add-region", OUTSIDE)
+        groups.command(cluster, EAST, "failover-group", "update", GROUP, "--remove-region", EUROPE)
+        time.sleep(5)
+        assert {row["region"] for row in settle(cluster, EAST)["members"]} == {EAST, WEST, OUTSIDE}
+        for region in (EAST, WEST, OUTSIDE):
+            cluster.kill(region)
+        with within(5, "the first writes after the start"):
+            cluster.start(EAST, OUTSIDE)
+            write(cluster, OUTSIDE)
+            create_user(cluster, OUTSIDE, "after")
+
+
 @pytest.mark.parametrize("damage", ["snapshot", "recover", "distrust"])
 def test_a_member_that_may_have_lost_a_write_is_no_majority(damage):
     """Only WEST and the primary have the write. Without the primary, the two others must not take over."""

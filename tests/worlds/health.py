@@ -57,6 +57,12 @@ class Health:
         return [node for node in deployment.nodes_of(*deployment.members) if self.is_free(node)
                 and all((other, node) in cuts for other in deployment.nodes_of() if deployment.region_of(other) != deployment.region_of(node))]
 
+    def reaches_a_member(self, region):
+        """Returns true if a node of the region can exchange messages with a healthy node of another member."""
+        deployment, cuts = self.deployment, self.cuts()
+        others = {node for other in self.working_regions() if other != region for node in deployment.nodes_of(other)} - self.impaired_nodes()
+        return any(cuts.isdisjoint({pair, pair[::-1]}) for pair in itertools.product(deployment.nodes_of(region), others))
+
     def cuts(self):
         return {cut for fault in self.active for cut in fault.cuts}
 

@@ -14,8 +14,8 @@ class Known:
 
     def explains(self, violation):
         def holds(word):
-            return word[1:] not in violation["circumstances"] if word[0] == "!" else bool(set(word.split("|")) & set(violation["circumstances"]))
-        return violation["check"] in self.checks.split() and all(map(holds, self.circumstances.split()))
+            return (word.lstrip("!") in violation["circumstances"]) != word.startswith("!")
+        return violation["check"] in self.checks.split() and all(any(map(holds, words.split("|"))) for words in self.circumstances.split())
 
 
 # The first row that fits explains a violation, so the narrower rows come first.
@@ -26,11 +26,13 @@ KNOWN = [
           "key-calls", "signing-region-away", (24, 46)),
     Known("wrong-clock", "A member passes on the refusals of a signing region whose clock is wrong.",
           "secret-kept identity-kept", "unanswered during-clock signing-region-away", (46, 69)),
+    Known("started-alone", "A region that has lost its group, and starts without reaching any member, serves clients as if it had no group.",
+          "secret-kept identity-kept", "started-alone wrong-state", (1130,)),
 
     Known("local-key-secret", "A secret under a key that too few members have does not fail over, and keeps a new member out.",
-          "secret-kept replacement", "local-key keyed|during-destroy", (45, 108)),
+          "secret-kept replacement", "local-key keyed|during-destroy keyed|!wrong-state", (45, 108)),
     Known("lost-key", "A member that has gone back to before a key never gets that key again.",
-          "writes secret-kept replacement", "before-key keyed|impaired", (26, 86)),
+          "writes secret-kept replacement", "before-key keyed|impaired keyed|!wrong-state", (26, 86)),
 ]
 
 

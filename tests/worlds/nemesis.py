@@ -162,7 +162,7 @@ class Nemesis(Health):
         """Destroys the data of a region, unless another region is without its data. Only a minority may be in that state.
         `repair` gives the region other data, and returns the monotonic time that those data show."""
         def undo():
-            self.world.note_going_back(kind, repair())
+            self.world.note_going_back(kind, repair(), is_alone=not self.reaches_a_member(region))
             self.start(region)
         if region and not self.damaged and self.is_free(region):
             self.hold(kind, region, undo if repair else None)

@@ -106,8 +106,8 @@ def roles(world):
     session = Access(world, name)
     trust = policy("Allow", "sts:AssumeRole", **ANYBODY)
     session.call("iam:CreateRole", done_if=["EntityAlreadyExists"], RoleName=name, AssumeRolePolicyDocument=trust)
-    if session.n_tries > 1:
-        raise Abandoned  # a home that is cut off may have a role of this name too, and its sessions end when it returns
+    if session.n_tries > 1 and (world.plan.mode != "automatic" or len(world.plan.members) > 3):
+        raise Abandoned  # a minority may have another role of this name, and only a home that waits for a majority refuses its sessions
     session.call("iam:PutRolePolicy", RoleName=name, PolicyName="read", PolicyDocument=READ)
     session.grant("sts:AssumeRole", client=world.reader, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{name}", RoleSessionName="world")
     rest(world, 6)

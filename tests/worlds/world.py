@@ -79,10 +79,12 @@ class World:
                        "wrong-state": state is not None}
             self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [word for word, is_true in present.items() if is_true])
 
-    def note_going_back(self, how, moment):
+    def note_going_back(self, how, moment, is_alone):
         self.circumstances.add(how)
         if moment <= self.before_group:
             self.circumstances.add("before-group")
+        if moment <= self.before_group and is_alone:
+            self.circumstances.add("started-alone")
         if self.last_key_time is not None and moment <= self.last_key_time:
             self.circumstances.add("before-key")
 

@@ -422,7 +422,6 @@ static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
     peer_update(work, peer, answered->report->self);
     FIELD_SET(peer, heard_ms, work->context->now_ms);
     FIELD_SET(peer, has_answered, true);
-    work->log->is_unchecked &= !group_is_answered_by_all(work->log);
     hear_refusal(work, answered->report);
     pass_on_candidacy(work, peer);
     if (!group_is_led_by(work->group, work->context->region) || member == NULL ||
