@@ -2,6 +2,8 @@
 
 #include "storage/groups/group_quorum.h"
 
+#include <string.h>
+
 /* The records of the group of the identities. `log` is NULL if this region is not a member. */
 struct membership {
     Redoubt__Groups *groups;
@@ -64,12 +66,18 @@ enum errc directory_entry_is_unconfirmed(const struct view *view, uint64_t revis
     const Redoubt__GroupLog *log = membership.log;
 
     *ret = false;
-    if (code != OK || log == NULL || log->receipts == NULL || log->identities == NULL) {
+    if (code != OK || log == NULL || log->identities == NULL ||
+        !membership.groups->items[0]->config->acks_majority) {
         return code;
     }
     const Redoubt__Group *group = membership.groups->items[0];
 
-    if (!group->config->acks_majority || !group_is_led_by(group, membership.groups->region)) {
+    if (log->identities->has_agreed) { /* a takeover has made the later changes suspect */
+        *ret = revision > log->identities->agreed;
+        return OK;
+    }
+    /* A home that has restarted is only a candidate, but it still has its last receipts. */
+    if (log->receipts == NULL || strcmp(group->epoch->region, membership.groups->region) != 0) {
         return OK;
     }
     for (size_t i = log->identities->n_marks; i-- > 0;) {

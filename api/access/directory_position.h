@@ -21,8 +21,8 @@ struct directory_position directory_position_read(struct engine *engine);
 /* Returns true if this region is known to have no change that `other` lacks. */
 bool directory_is_at_most(struct engine *engine, const struct directory_position *other);
 
-/* Sets *ret if this region is the home, and the change that has given an entry its `revision`
- * still waits for a majority. */
+/* Sets *ret if this region knows that a majority may lack the change that has given an entry its
+ * `revision`. A member that has got the change from the present home cannot know that. */
 MUSTCHECK enum errc directory_entry_is_unconfirmed(const struct view *view, uint64_t revision,
                                                    bool *ret);
 

@@ -206,6 +206,10 @@ def test_a_home_that_is_cut_off_issues_no_session_for_a_role_that_only_it_has():
         assert iam.get_role(RoleName="new")["Role"]["RoleName"] == "new"
         with pytest.raises(botocore.exceptions.ClientError, match="has not reached a majority"):
             assume(cluster, key, "new")
+        cluster.kill(EAST)
+        cluster.start(EAST)  # it learns of the new home, but cannot get that home's identities
+        with pytest.raises(botocore.exceptions.ClientError, match="has not reached a majority"):
+            assume(cluster, key, "new")
         session = assume(cluster, key, "old")
         assert code_of(client_of(cluster, session, WEST, WEST).get_secret_value, SecretId="app/db") == "AccessDeniedException"
 

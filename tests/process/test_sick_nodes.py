@@ -91,6 +91,18 @@ def test_an_idle_leader_notices_that_its_syncs_hang(region):
         region.wait_leader(EAST, other_than=sick)
 
 
+def test_a_leader_whose_syncs_hang_hands_over_when_an_absent_follower_returns(region):
+    """The follower has taken long for one entry. The leader must not wait for a multiple of that time."""
+    sick, away = region.wait_leader(EAST), region.followers(EAST)[0]
+    region.client(EAST).create_secret(Name="waiting", SecretString="x")
+    with delayed(region, [sick], HANG):
+        with delayed(region, [away], HANG):
+            assert not put(region, sick, "waiting")
+            time.sleep(6)
+        with within(10, "the handover"):
+            region.wait_leader(EAST, other_than=sick)
+
+
 def test_a_slow_leader_hands_over(region):
     sick, others = region.wait_leader(EAST), region.followers(EAST)
     region.client(EAST).create_secret(Name="slow", SecretString="x")

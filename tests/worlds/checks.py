@@ -42,8 +42,8 @@ def fail_over_by_hand(world, nodes):
     """Without --automatic, the administrator decides that the primary is lost. The documented time begins with the command."""
     node = min(nodes, key=lambda node: world.deployment.region_of(node) in world.nemesis.damaged)
     if not world.client.but(via=node).call("PutSecretValue", SecretId=CANARY, SecretString=VALUE_MARK, ClientRequestToken=token()).is_ok:
-        world.deployment.run(node, "failover", "--to", world.deployment.region_of(node), "--group", GROUP,
-                             *([] if world.plan.has_majority_acks else ["--accept-data-loss"]))
+        words = ("failover", "--to", world.deployment.region_of(node), "--group", GROUP, *["--accept-data-loss"] * (not world.plan.has_majority_acks))
+        until(time.monotonic() + RETURN_SECONDS, lambda: "no server runs" not in world.deployment.run(node, *words).stderr)
     return time.monotonic()
 
 

@@ -28,6 +28,7 @@ class Fact:
     subject = ""  # "secret" or "identity"
     is_keyed = False  # true for a secret under a customer key
     spreads_late = False  # true after a change that a region may acknowledge while it is cut off
+    acknowledged_by = None  # the node that has acknowledged such a change
     is_read_at_once = True  # observe() sends a single request
 
     def __init__(self, world, name, first_state):

@@ -26,6 +26,8 @@ KNOWN = [
           "key-calls", "signing-region-away", (24, 46)),
     Known("wrong-clock", "A member passes on the refusals of a signing region whose clock is wrong.",
           "secret-kept identity-kept", "unanswered during-clock signing-region-away", (46, 69)),
+    Known("wrong-clock-node", "A member forwards KMS calls to a node of the signing region whose clock is wrong, and passes on its refusals.",
+          "key-calls", "during-clock", (1790,)),
     Known("started-alone", "A region that has lost its group, and starts without reaching any member, serves clients as if it had no group.",
           "secret-kept identity-kept", "started-alone wrong-state", (1130,)),
 

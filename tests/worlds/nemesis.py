@@ -167,6 +167,7 @@ class Nemesis(Health):
         if region and not self.damaged and self.is_free(region):
             self.hold(kind, region, undo if repair else None)
             self.damaged.add(region)
+            self.world.note_destruction(region)
             self.deployment.kill(region)
             for node in self.deployment.nodes_of(region):
                 shutil.rmtree(self.deployment.node_data(node) / "store")

@@ -94,7 +94,7 @@ def users(world):
         user.change(REFUSED, "iam:DeleteUserPolicy", done_if=["NoSuchEntity"], UserName=name, PolicyName="read")
     elif ending == "deactivate":
         user.spreads_late = True
-        user.change(REFUSED, "iam:UpdateAccessKey", UserName=name, AccessKeyId=key, Status="Inactive")
+        user.acknowledged_by = user.change(REFUSED, "iam:UpdateAccessKey", UserName=name, AccessKeyId=key, Status="Inactive").node
     elif ending == "delete":
         user.change(REFUSED, "iam:DeleteAccessKey", done_if=["NoSuchEntity"], UserName=name, AccessKeyId=key)
         user.call("iam:DeleteUserPolicy", done_if=["NoSuchEntity"], UserName=name, PolicyName="read")

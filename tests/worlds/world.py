@@ -79,6 +79,12 @@ class World:
                        "wrong-state": state is not None}
             self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [word for word, is_true in present.items() if is_true])
 
+    def note_destruction(self, region):
+        """A deactivation needs no majority, so it can be lost with the region that has acknowledged it."""
+        for fact in self.facts:
+            if fact.acknowledged_by in self.deployment.nodes_of(region) and fact.verified < fact.acknowledged:
+                fact.is_retired = True
+
     def note_going_back(self, how, moment, is_alone):
         self.circumstances.add(how)
         if moment <= self.before_group:

@@ -10,6 +10,9 @@ enum {
     SLOWER_FACTOR = 4,
     /* A single sync counts as slow from this part of stall_ms on. */
     SLOW_PERCENT = 40,
+    /* The others' time includes the absence of a follower, and can be hours. A disk is therefore
+     * outrun at the latest when it is this many times stall_ms behind them. */
+    BEHIND_STALLS = 2,
 };
 
 static bool can_be_replaced(const struct core *core) {
@@ -37,7 +40,8 @@ bool core_disk_is_outrun(const struct core *core) {
 
     return disk->index != 0 && disk->is_stored_elsewhere &&
            own_ms >= (uint64_t)core->stall_ms * SLOW_PERCENT / 100 &&
-           own_ms >= SLOWER_FACTOR * disk->others_ms;
+           (own_ms >= SLOWER_FACTOR * disk->others_ms ||
+            own_ms >= disk->others_ms + (uint64_t)BEHIND_STALLS * core->stall_ms);
 }
 
 static void follow_sample(struct core *core) {

@@ -44,6 +44,7 @@ void identities_mark(struct group_work *work, uint64_t stamp, uint64_t revision)
     }
     log->marks = must_realloc(log->marks, log->n_marks + 1, sizeof(Redoubt__IdentityMark *));
     log->marks[log->n_marks++] = mark;
+    log->has_agreed = false;
 }
 
 void identities_forget_marks(struct group_work *work) {
@@ -52,6 +53,7 @@ void identities_forget_marks(struct group_work *work) {
     while (log->n_marks > 0) {
         redoubt__identity_mark__free_unpacked(log->marks[--log->n_marks], NULL);
     }
+    log->has_agreed = false;
 }
 
 /* --- Histories --- */
@@ -77,7 +79,12 @@ void identities_rewind(struct group_work *work) {
     if (log->may_lose) {
         FIELD_SET(log, lost_after, mark != NULL ? mark->revision : 0);
     }
+    const bool has_agreed = mark != NULL || log->has_agreed;
+    const uint64_t agreed = mark != NULL ? mark->revision : log->agreed;
+
     identities_forget_marks(work);
+    log->has_agreed = has_agreed;
+    log->agreed = agreed;
 }
 
 /* --- The directory's head --- */
