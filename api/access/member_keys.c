@@ -1,6 +1,7 @@
 #include "api/access/member_keys.h"
 
 #include "api/access/key_questions.h"
+#include "storage/groups/group_key_hints.h"
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_quorum.h"
 #include "storage/kms_regions.h"
@@ -12,7 +13,7 @@ struct check {
     const Redoubt__SecretRef *ref;
     const Redoubt__GroupConfig *config;
     const Redoubt__Grouped *grouped;
-    struct group_key_hints hints; /* as a page would send them to the members */
+    struct group_key_hints hints; /* a page would send these names to the members */
 };
 
 static void check_fini(struct check *check) {

@@ -119,7 +119,8 @@ void judge_advise_failover(struct judge *judge, const struct group_summary *grou
             " A takeover needs %" PRIu64 " of the %" PRIu64 " members, and has %" PRIu64 ".%s",
             group_votes_needed(&votes), votes.voters, votes.counting,
             votes.counting < votes.answering
-                ? " A region that has restarted counts only when all members have answered it."
+                ? " A region counts a few seconds after a restart. After a restore, or with "
+                  "--no-trust-restarts, all members must answer it first."
                 : "");
     ADVISE(judge,
            ", go on without a majority: redoubt failover --to %s --group %s --accept-data-loss, "

@@ -5,7 +5,7 @@
 #include "replication/wire.h"
 #include "state/commands/groups/group_report.h"
 #include "state/commands/state.h"
-#include "storage/groups/group_keys.h"
+#include "storage/groups/group_key_hints.h"
 #include "storage/vault.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* Finds the KMS key that a group's secret has in a member region. Returned names are borrowed from
- * the arguments. Any thread may call these functions. */
+/* Finds the KMS key that a group's secret has in a member region. The results are borrowed from the
+ * arguments. Any thread may call these functions. */
 #ifndef STORAGE_GROUPS_GROUP_KEYS_H
 #define STORAGE_GROUPS_GROUP_KEYS_H
 
@@ -9,18 +9,6 @@
 
 /* Returns the key id or the "alias/..." at the end of a key's ARN, and any other name unchanged. */
 const char *group_key_short(const char *key);
-
-/* The names by which another member may find its counterpart of one of this region's keys. */
-struct group_key_hints {
-    char *names[LIMIT_GROUP_KEY_HINTS]; /* owned; the key's id, and then its aliases */
-    size_t n;
-};
-
-/* `ret` must be empty, and stays so if this region has no such key or if an error occurs. */
-enum errc group_key_hints_find(const struct view *view, const char *account, const char *key,
-                               struct group_key_hints *ret);
-/* Leaves the hints empty. */
-void group_key_hints_fini(struct group_key_hints *hints);
 
 /* Returns the name in `region` of the key that the group maps to `key` in `key_region`, or NULL. */
 const char *group_key_mapped(const Redoubt__GroupConfig *config, const char *key_region,

@@ -103,7 +103,8 @@ def test_the_key_policy_of_a_lost_region_holds_in_members_that_never_heard_it():
     """Both users may read only through EAST, whose key refuses one of them. The keys of the other regions refuse nobody."""
     with deployment(regions=(*REGIONS, OUTSIDE), has_faults=False) as cluster:
         confined = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": f"arn:aws:secretsmanager:{EAST}:*"}
-        keys = {name: create_user(cluster, name, confined, {"Effect": "Allow", "Action": "kms:*", "Resource": "*"}) for name in ("welcome", "refused")}
+        any_key = {"Effect": "Allow", "Action": "kms:*", "Resource": "*"}
+        keys = {name: create_user(cluster, name, confined, any_key) for name in ("welcome", "refused")}
         statements = [{"Effect": effect, "Action": "kms:*", "Resource": "*", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:{who}"}}
                       for effect, who in (("Allow", "root"), ("Deny", "user/refused"))]
         for region in cluster.regions:
@@ -133,7 +134,8 @@ def test_the_key_policy_of_a_lost_region_holds_in_members_that_never_heard_it():
 def test_a_rebuilt_member_learns_the_kept_names():
     """It also learns that EAST had no key, so a user who is confined to that region may use the members' keys."""
     with deployment(regions=(*REGIONS, OUTSIDE), has_faults=False) as cluster:
-        key = create_user(cluster, "app", {"Effect": "Allow", "Action": ["kms:*", "secretsmanager:*"], "Resource": ["arn:aws:kms:*", f"arn:aws:*:{EAST}:*"]})
+        key = create_user(cluster, "app", {"Effect": "Allow", "Action": ["kms:*", "secretsmanager:*"],
+                                           "Resource": ["arn:aws:kms:*", f"arn:aws:*:{EAST}:*"]})
         arn = cluster.client(EAST).describe_secret(SecretId="app/db")["ARN"]
         lose(cluster, EAST)
         update(cluster, "--add-region", OUTSIDE)

@@ -8,6 +8,7 @@ from groups import GROUP
 # The first limit is from the manual, and the others are our own choice.
 WRITES_SECONDS = 10
 CURRENT_SECONDS = 10
+RESTART_SECONDS = 5  # until a region that has just started counts for a failover
 RETURN_SECONDS = 20  # for a region that has been stopped or cut off, whose peers call it less and less often
 CATCH_UP_SECONDS = 20
 
@@ -43,7 +44,7 @@ def fail_over_by_hand(world, nodes):
     node = min(nodes, key=lambda node: world.deployment.region_of(node) in world.nemesis.damaged)
     if not world.client.but(via=node).call("PutSecretValue", SecretId=CANARY, SecretString=VALUE_MARK, ClientRequestToken=token()).is_ok:
         words = ("failover", "--to", world.deployment.region_of(node), "--group", GROUP, *["--accept-data-loss"] * (not world.plan.has_majority_acks))
-        until(time.monotonic() + RETURN_SECONDS, lambda: "no server runs" not in world.deployment.run(node, *words).stderr)
+        until(time.monotonic() + RESTART_SECONDS, lambda: world.deployment.run(node, *words).returncode == 0)
     return time.monotonic()
 
 

@@ -296,14 +296,15 @@ static const char *majority_obstacle(struct task *task) {
     if (!needs_majority(task->work) || group_votes_suffice(&votes, false)) {
         return NULL;
     }
-    return arena_printf(
-        task->arena,
-        "A majority is %" PRIu64 " of the %" PRIu64 " members, and %" PRIu64 " %s available.%s",
-        group_votes_needed(&votes), votes.voters, votes.counting,
-        votes.counting == 1 ? "is" : "are",
-        votes.counting < votes.answering
-            ? " A region that has restarted counts only when all members have answered it."
-            : "");
+    return arena_printf(task->arena,
+                        "A majority is %" PRIu64 " of the %" PRIu64 " members, and %" PRIu64
+                        " %s available.%s",
+                        group_votes_needed(&votes), votes.voters, votes.counting,
+                        votes.counting == 1 ? "is" : "are",
+                        votes.counting < votes.answering
+                            ? " A region counts a few seconds after a restart. After a restore, or "
+                              "with --no-trust-restarts, all members must answer it first."
+                            : "");
 }
 
 /* Returns why `target` cannot take over although other members are a majority, or NULL. */
