@@ -98,7 +98,7 @@ static bool is_first_to_miss(const struct key_copy_sender *sender, const Redoubt
     return false;
 }
 
-/* A failed call is repeated after the next one with this region's own copies. */
+/* A failure needs no handling, because the call is repeated with this region's own copies. */
 static void pass_on(struct key_copy_sender *sender, struct key_copy_receiver *receiver,
                     const char *region) {
     AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;

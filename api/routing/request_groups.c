@@ -81,8 +81,9 @@ static enum step_result ask_member(struct request *request, enum route_kind kind
 }
 
 /* The signed region may know credentials that this region does not know yet. It may also be behind,
- * and must not revive revoked ones. It finds that out from `refused_at`, but a deactivation can
- * take effect without a position, and the identities need not be a group. */
+ * and must not revive revoked credentials, so it compares `refused_at` with its own position.
+ * That comparison misses a deactivation without a majority, and identities that are not a group.
+ * The region is therefore not asked about an access key that this region knows to be revoked. */
 enum step_result request_member_authenticated(struct request *request, enum errc code,
                                               const char *access_key_id,
                                               const struct directory_position *refused_at) {
