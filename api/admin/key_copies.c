@@ -28,16 +28,16 @@ static enum errc store_key_copies(struct task *task) {
                        "\"document\" must describe the keys of another region.");
     }
     code = view_key_copies(task->context->view, copies->region, &stored);
-    if (code != OK || stored == NULL) {
-        return code != OK ? code
-                          : task_propose(task, COMMAND_KEY_COPIES_SET, &copies->base, task_done);
-    }
-    /* A third region's copy may be older than the stored one, so only the owner replaces it. */
-    const char *before = op_pack(task->arena, &stored->base);
-    const bool stays =
-        strcmp(copies->region, in->principal) != 0 || texts_are_equal(before, in->document);
+    /* Only the region that owns the keys may replace a stored copy. A copy that another member
+     * passes on may be older. */
+    const bool is_owner = strcmp(copies->region, in->principal) == 0;
+    const bool is_news =
+        stored == NULL ||
+        (is_owner && !texts_are_equal(op_pack(task->arena, &stored->base), in->document));
 
-    return stays ? OK : task_propose(task, COMMAND_KEY_COPIES_SET, &copies->base, task_done);
+    return code == OK && is_news
+               ? task_propose(task, COMMAND_KEY_COPIES_SET, &copies->base, task_done)
+               : code;
 }
 
 /* The sender's audit trail has each change of a key, with its caller. */

@@ -75,9 +75,13 @@ static bool may_ask_member(const struct request *request) {
            !peer_regions_have_cloud(regions, request->signed_region);
 }
 
-static enum step_result ask_member(struct request *request, enum route_kind kind) {
+static enum step_result forward_to_member(struct request *request, struct route route) {
     request->has_asked_member = true;
-    return request_forward(request, route_to_region(kind, request->signed_region));
+    return request_forward(request, route);
+}
+
+static enum step_result ask_member(struct request *request, enum route_kind kind) {
+    return forward_to_member(request, route_to_region(kind, request->signed_region));
 }
 
 /* The signed region may know credentials that this region does not know yet. It may also be behind,
@@ -96,8 +100,7 @@ enum step_result request_member_authenticated(struct request *request, enum errc
     struct route route = route_to_region(ROUTE_REGION, request->signed_region);
 
     route.refused_at = *refused_at;
-    request->has_asked_member = true;
-    return request_forward(request, route);
+    return forward_to_member(request, route);
 }
 
 static enum step_result not_covered(struct request *request) {

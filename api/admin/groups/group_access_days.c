@@ -1,9 +1,8 @@
 #include "api/admin/groups/group_access_days.h"
 
 #include "api/admin/admin.h"
+#include "state/commands/secret_ops.h"
 #include "storage/groups/group_role.h"
-
-#include <string.h>
 
 enum { DOCUMENT_MAX = 2 * 1024 * LIMIT_TOUCHES }; /* an item has under 1 KiB, in hexadecimal */
 
@@ -18,14 +17,10 @@ static bool raises_day(const Redoubt__SecretTouch *touch, const Redoubt__Secret 
     if (touch->version_id == NULL) {
         return is_later(touch, secret->has_last_accessed_day, secret->last_accessed_day);
     }
-    for (size_t i = 0; i < secret->n_versions; i++) {
-        const Redoubt__Version *version = secret->versions[i];
+    const Redoubt__Version *version = version_find(secret, touch->version_id);
 
-        if (strcmp(version->id, touch->version_id) == 0) {
-            return is_later(touch, version->has_last_accessed_day, version->last_accessed_day);
-        }
-    }
-    return false;
+    return version != NULL &&
+           is_later(touch, version->has_last_accessed_day, version->last_accessed_day);
 }
 
 /* A day can never be lowered, so a day from a clock that is far ahead must not spread. */

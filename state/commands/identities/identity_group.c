@@ -53,7 +53,6 @@ void identities_forget_marks(struct group_work *work) {
     while (log->n_marks > 0) {
         redoubt__identity_mark__free_unpacked(log->marks[--log->n_marks], NULL);
     }
-    log->has_agreed = false;
 }
 
 /* --- Histories --- */
@@ -79,12 +78,10 @@ void identities_rewind(struct group_work *work) {
     if (log->may_lose) {
         FIELD_SET(log, lost_after, mark != NULL ? mark->revision : 0);
     }
-    const bool has_agreed = mark != NULL || log->has_agreed;
-    const uint64_t agreed = mark != NULL ? mark->revision : log->agreed;
-
+    if (mark != NULL) {
+        FIELD_SET(log, agreed, mark->revision);
+    }
     identities_forget_marks(work);
-    log->has_agreed = has_agreed;
-    log->agreed = agreed;
 }
 
 /* --- The directory's head --- */

@@ -189,6 +189,7 @@ static bool identities_commit(struct group_work *work, Redoubt__Directory *direc
     if (is_whole) {
         reduce_to_differences(work, &staged, is_from_primary);
         identities_forget_marks(work);
+        work->log->identities->has_agreed = false;
     }
     copy.puts = must_calloc(staged.n + 1, sizeof(Redoubt__DirectoryEntry *));
     copy.deletes = must_calloc(staged.n + 1, sizeof(char *));
