@@ -234,8 +234,9 @@ static enum step_result admit_unsigned(struct request *request) {
     return request_next(request, AT_THROTTLE);
 }
 
-/* Another member has refused the credentials, and this region knows no more than that member. The
- * credentials file is not replicated, so its keys and their sessions are exempt. */
+/* Returns true if the member that has forwarded the request does not accept the credentials, and
+ * its identities are at least as new as this region's. The credentials must then have been revoked.
+ * The credentials file is not replicated, so its keys and their sessions are exempt. */
 static bool is_revoked_elsewhere(const struct request *request) {
     const struct caller *caller = request->caller;
 

@@ -18,7 +18,8 @@ enum {
     /* A page ends after this many secrets, or when it is half full. The other half is for the
      * versions of its last secret. */
     PAGE_SECRETS = 256,
-    /* A new day of one secret sends its whole bucket again: 25 of 100,000 secrets. */
+    /* Secrets are divided into buckets by a hash of their names. If one secret gets a new day, its
+     * whole bucket is sent again. With 100,000 secrets, a bucket has about 25. */
     BUCKETS = 4096,
 };
 
@@ -38,7 +39,7 @@ struct pass {
     const Redoubt__GroupLog *log;
     bool sends; /* this is the second pass, which sends the buckets that differ */
     char after[LIMIT_NAME + 1];
-    /* The remaining members belong to the current page. */
+    /* run_page resets the fields below for each page of secrets. */
     size_t n_secrets;
     struct arena arena;
     Redoubt__SecretsTouch days;
@@ -173,8 +174,9 @@ static enum errc run_passes(struct sender *sender, const Redoubt__Groups *groups
     return code;
 }
 
-/* Returns true if any bucket differs. The second pass computes the digests of such buckets again,
- * because the secrets can change between the passes. */
+/* Marks the buckets whose digest has changed since they were last sent, and returns true if there
+ * are any. It also resets their digests. The second pass adds them up again from the secrets that
+ * it sends, because a secret can change between the two passes. */
 static bool compare_buckets(struct sender *sender) {
     bool has_news = false;
 

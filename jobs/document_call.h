@@ -1,4 +1,5 @@
-/* Builds the call with which a job hands a protobuf message to an operation of another region. */
+/* Builds a request to another region whose JSON body has one member, "document". That member
+ * holds an encoded protobuf message. */
 #ifndef JOBS_DOCUMENT_CALL_H
 #define JOBS_DOCUMENT_CALL_H
 

@@ -72,7 +72,7 @@ enum {
     LEVEL_OF_PLAIN_PROMOTIONS = 12,
     /* The id of a recorded use can also be the directory name of a role. */
     LEVEL_OF_ROLE_USES = 12,
-    /* The members of a failover group send each other the days on which secrets were read. */
+    /* The members of a failover group share each secret's LastAccessedDate. */
     LEVEL_OF_SHARED_DAYS = 12,
     /* Every member of a failover group continues a list or a watch that another one has begun. */
     LEVEL_OF_SHARED_TOKENS = 12,

@@ -21,8 +21,10 @@ struct directory_position directory_position_read(struct engine *engine);
 /* Returns true if this region is known to have no change that `other` lacks. */
 bool directory_is_at_most(struct engine *engine, const struct directory_position *other);
 
-/* Sets *ret if this region knows that a majority may lack the change that has given an entry its
- * `revision`. A member that has got the change from the present home cannot know that. */
+/* `revision` is the revision of a directory entry, such as a role. Sets *ret to true if a majority
+ * of the regions may lack the entry's latest change: this region has made the change as the home
+ * and still waits for confirmations, or a failover has made the change suspect. A region that only
+ * follows the home cannot tell, and gets false. */
 MUSTCHECK enum errc directory_entry_is_unconfirmed(const struct view *view, uint64_t revision,
                                                    bool *ret);
 

@@ -127,9 +127,9 @@ static enum errc check_signed_here(const struct op_context *context, const Redou
     return code == OK ? key_access_to_version(&here, secret, version) : code;
 }
 
-/* Refuses if the copy of a region's keys is missing although that region sends copies. This region
- * may have joined after the other one was lost. A member of a former release sends no copies,
- * and is not in the group of the identities. */
+/* Decides a read for which this region has no copy of the key policies of `region`. If `region` is
+ * in the group of the identities or is a kept name, a copy should exist, so the read is refused.
+ * Any other region may run a former release, which sends no copies. */
 static enum errc check_missing_copy(struct op_context *context, const char *region) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     const enum errc code = view_all_groups(context->view, &groups);
@@ -148,8 +148,9 @@ static enum errc check_missing_copy(struct op_context *context, const char *regi
     return OK;
 }
 
-/* Evaluates this region's copy of the key that `question` names. Leaves *ret as it is if the other
- * region has no such key. */
+/* Checks the caller against this region's stored copy of the policy and grants of the signing
+ * region's key. Sets *ret to KEY_ALLOWED if they permit the read, and returns ERR_ACCESS_DENIED if
+ * they refuse it. Leaves *ret unchanged if the signing region has no key of that name. */
 static enum errc check_copy(struct op_context *context, const Redoubt__KeyQuestion *question,
                             enum key_answer *ret) {
     AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;

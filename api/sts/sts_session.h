@@ -49,8 +49,8 @@ struct sts_issued {
 /* Nobody has a device for a second factor here, so none can be right. ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc sts_check_factor(struct op_context *context, const char *device,
                                      const char *code);
-/* Issues a session that lasts for `seconds` from now. Fails like session_seal, and with
- * ERR_UNAVAILABLE while the latest change of the session's role waits for a majority. */
+/* Issues a session that lasts for `seconds` from now. Returns the errors of session_seal. Returns
+ * ERR_UNAVAILABLE if a majority of the regions may lack the latest change of the session's role. */
 MUSTCHECK enum errc sts_issue(struct op_context *context, Redoubt__Session *session,
                               int64_t seconds, struct sts_issued **ret);
 struct sts_assumed_role_user *sts_assumed(struct op_context *context, const Redoubt__Role *role,

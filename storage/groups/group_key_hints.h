@@ -1,5 +1,6 @@
-/* Lists the names by which another member of a failover group may find its counterpart of one of
- * this region's KMS keys. Any thread may call these functions. */
+/* Lists the id and the aliases of one of this region's KMS keys. They are sent with a failover
+ * group's secret, so that the receiving member can find its own key for that secret. Any thread may
+ * call these functions. */
 #ifndef STORAGE_GROUPS_GROUP_KEY_HINTS_H
 #define STORAGE_GROUPS_GROUP_KEY_HINTS_H
 

@@ -37,7 +37,8 @@ bool group_keeps_name(const Redoubt__GroupConfig *config, const char *region);
 /* Returns true if `region` is a member, or a former member whose name the group has kept. Clients
  * may sign requests for such a region and use it in the ARNs of the group's secrets. */
 bool group_has_name(const Redoubt__GroupConfig *config, const char *region);
-/* Returns true if `region` is a former member that the group still remembers. */
+/* Returns true if `region` is no longer a member, and is listed in `former_members` or
+ * `kept_names`. */
 bool group_had_member(const Redoubt__GroupConfig *config, const char *region);
 
 /* Returns true if `region` is the primary and knows of no higher epoch. It may still be fenced. */

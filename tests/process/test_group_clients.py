@@ -150,7 +150,7 @@ def test_a_rebuilt_member_learns_the_kept_names():
             kms = cluster.client(region, service="kms")
             kms.create_alias(AliasName="alias/apps", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
         cluster.client(EAST, via=EUROPE).create_secret(Name="app/keyed", SecretString="value", KmsKeyId="alias/apps")
-        time.sleep(10)  # the members repeat the copies of keys so often
+        time.sleep(10)  # the members send their copies of key policies every 10 seconds
         assert client_of(cluster, key, EAST, EUROPE).get_secret_value(SecretId="app/keyed")["SecretString"] == "value"
 
 

@@ -10,8 +10,9 @@ enum {
     SLOWER_FACTOR = 4,
     /* A single sync counts as slow from this part of stall_ms on. */
     SLOW_PERCENT = 40,
-    /* The others' time includes the absence of a follower, and can be hours. A disk is therefore
-     * outrun at the latest when it is this many times stall_ms behind them. */
+    /* If a follower was down, the other voters may have taken hours to store the timed entry. The
+     * leader therefore also hands over when its own sync is this many times stall_ms later than
+     * theirs. */
     BEHIND_STALLS = 2,
 };
 

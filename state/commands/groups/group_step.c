@@ -298,7 +298,8 @@ void group_advance(struct group_work *work) {
     }
     group_raise_log(work);
     forget_removed_members(work);
-    /* The last silent member may have answered, or may have been removed. */
+    /* A region that has joined stays unchecked until every other member has answered it. The
+     * removal of a silent member ends that wait too, so this follows forget_removed_members. */
     work->log->is_unchecked &= !group_is_answered_by_all(work->log);
     if (handover_has_expired(work->group, now_ms)) {
         group_end_handover(work, "The new primary did not catch up, or a rotation did not end, "
