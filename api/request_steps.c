@@ -657,12 +657,13 @@ static bool is_to_be_noted(const struct request *request) {
 
 bool request_waits_for_regions(const struct request *request) {
     const struct service *service = request->service;
+    const bool may_be_grouped = aws_service_has_secrets(request->op->service) ||
+                                (request->op->service == AWS_KMS && service->identity_home != NULL);
     const bool is_concerned =
         request->op->class == OP_WRITE
-            ? service->identity_home != NULL && (aws_service_has_secrets(request->op->service) ||
-                                                 request_changes_identities(request))
-            : aws_service_has_secrets(request->op->service) && !request->op->stateless &&
-                  !request->context.stale;
+            ? service->identity_home != NULL &&
+                  (may_be_grouped || request_changes_identities(request))
+            : may_be_grouped && !request->op->stateless && !request->context.stale;
 
     return is_concerned && !confirmation_is_over(service->confirmation, service->engine,
                                                  service->regions, service->world);

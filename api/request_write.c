@@ -298,6 +298,9 @@ enum step_result step_word(struct request *request) {
     if (request->begins != NULL) {
         scheduler_wake(request->service->scheduler, JOB_ROTATIONS, NULL);
     }
+    if (request->context.skips_event && request->op->service == AWS_KMS) {
+        scheduler_wake(request->service->scheduler, JOB_EXPIRY, NULL); /* it completes a rotation */
+    }
     if (code != OK) {
         LOG_WARN("request.unworded", F_STR("request", request->id),
                  F_STR("op", request->wire.op_name), F_STR("error", errc_name(code)));

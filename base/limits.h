@@ -46,6 +46,7 @@ enum {
     LIMIT_KEY_POLICY = 32768,
     LIMIT_KEY_TAGS = 50,
     LIMIT_KEY_GRANTS = 50000,
+    LIMIT_GRANTS_AT_ONCE = 5000, /* one command changes so many grants in about 50 ms */
     /* Of these for one grantee: whoever uses the key has them read, a microsecond each, until one
        allows it. The service had this bound too, until 2021. */
     LIMIT_GRANTS_OF_GRANTEE = 500,
@@ -615,6 +616,7 @@ enum {
     LIMIT_GROUP_PAGE_PENDING = 128, /* pending names in a report, and in the page that answers it */
     LIMIT_GROUP_PAGE_BYTES = 1024 * 1024,
     LIMIT_GROUP_KEY_HINTS = 8, /* names of the sender's KMS key that accompany a secret */
+    LIMIT_GROUP_NEW_KEYS = 32, /* existing KMS keys that join a group in one command */
     LIMIT_GROUP_STEP = 256,    /* secrets that one command of a scan changes */
     LIMIT_GROUP_HEARTBEAT_MS = 3000,
     LIMIT_GROUP_SILENCE_MS = 7000,  /* two missed heartbeats and a margin */

@@ -545,8 +545,10 @@ static struct gcm_binding message_aad(const struct keyring *keyring,
         return (struct gcm_binding){
             "redoubt kms multi-region message", {b->account, b->key_id, context}, 3, b->key_number};
     }
+    const char *region = b->message_region != NULL ? b->message_region : keyring->region;
+
     return (struct gcm_binding){
-        "redoubt kms message", {b->account, keyring->region, b->key_id, context}, 4, b->key_number};
+        "redoubt kms message", {b->account, region, b->key_id, context}, 4, b->key_number};
 }
 
 /* A key of its own for each message: a KMS key may seal any number of them. */

@@ -100,9 +100,11 @@ struct keyring_binding {
     const uint8_t *wrapped_key; /* the KMS key's material under the root key */
     size_t wrapped_key_len;
     bool is_multi_region; /* messages are not bound to this region; values of secrets still are */
+    const char *message_region; /* messages are bound to this region; NULL: the keyring's own */
 };
 
-/* The next three functions serve multi-Region keys. Of the binding, only the KMS key counts. */
+/* The next three functions serve keys that several regions share. Of the binding, only the KMS key
+ * counts. */
 
 /* Decrypts the key's material for a transfer to another region. The caller wipes `out`. */
 MUSTCHECK enum errc keyring_unwrap_key(struct keyring *keyring,

@@ -161,9 +161,10 @@ static void settle(struct jobs *jobs, const struct proposal *proposal, const cha
         jobs->report.purged += proposal->type == COMMAND_SECRET_PURGE ? 1 : 0;
         jobs->report.pruned += proposal->type == COMMAND_VERSIONS_PRUNE ? 1 : 0;
         jobs->report.keys_purged += proposal->type == COMMAND_KEY_PURGE ? 1 : 0;
-    } else {
+    } else if (!job_begins_rotation(proposal->result)) {
         tell_trail(jobs, proposal, account);
-        jobs->report.keys_rotated += proposal->type == COMMAND_KEY_PUT ? 1 : 0;
+        jobs->report.keys_rotated +=
+            proposal->type == COMMAND_KEY_PUT && !job_ends_requested_rotation(proposal->result);
     }
 }
 
@@ -311,7 +312,8 @@ static bool look_at_some_keys(struct jobs *jobs, int64_t now_ms) {
     }
     for (size_t i = 0; code == OK && i < jobs->keys.n; i++) {
         const struct key_task *task = &jobs->keys.items[i];
-        submit(jobs, key_jobs_propose(view, jobs->host->keyring, task, now_ms), task->account);
+        submit(jobs, key_jobs_propose(view, jobs->host->keyring, jobs->host->world, task, now_ms),
+               task->account);
     }
     view_free(view);
     return commit_batch(jobs) && code == OK && jobs->keys.n == LIMIT_JOBS_BATCH;
@@ -326,6 +328,9 @@ static void look_at_keys(struct jobs *jobs, int64_t now_ms) {
     }
     jobs->next_keys_ms = mono_ms + LIMIT_JOBS_KEYS_MS;
     while (look_at_some_keys(jobs, now_ms)) {
+    }
+    if (jobs->keys.has_awaited) {
+        jobs->next_keys_ms = mono_ms; /* the next round may complete the rotation */
     }
 }
 
@@ -529,6 +534,7 @@ static unsigned rest_ms(const struct jobs *jobs, uint64_t age_ms, uint64_t took_
 void expiry_job(struct job *job, void *options) {
     struct jobs jobs = {
         .options = *(const struct expiry_options *)options, .job = job, .host = job_host(job)};
+    enum job_wakeup wakeup = JOB_TIMEOUT;
     uint64_t began_ms;
 
     do {
@@ -537,12 +543,13 @@ void expiry_job(struct job *job, void *options) {
 
         began_ms = job_now_ms(job);
         do {
-            jobs.next_keys_ms = is_hurried ? 0 : jobs.next_keys_ms;
+            jobs.next_keys_ms = is_hurried || wakeup == JOB_WOKEN ? 0 : jobs.next_keys_ms;
             check(&jobs);
         } while (jobs.report.failed > 0 && --tries > 0);
         job_caught_up(job);
         if (!is_hurried) {
             allocator_release(); /* an idle allocator returns no memory by itself */
         }
-    } while (job_sleep(job, rest_ms(&jobs, job_uptime_ms(job), job_now_ms(job) - began_ms)));
+        wakeup = job_sleep(job, rest_ms(&jobs, job_uptime_ms(job), job_now_ms(job) - began_ms));
+    } while (wakeup != JOB_OVER);
 }

@@ -29,6 +29,23 @@ static const char *name_of(enum command_type type) {
     return (size_t)type < ARRAY_LEN(names) ? names[type] : NULL;
 }
 
+bool job_begins_rotation(const Redoubt__Result *result) {
+    return result->key != NULL && result->key->group != NULL &&
+           result->key->group->has_pending_version;
+}
+
+bool job_ends_requested_rotation(const Redoubt__Result *result) {
+    return result->key != NULL && result->key->n_rotations > 0 &&
+           result->key->rotations[0]->on_demand;
+}
+
+static const char *rotation_of(const struct job_event *event) {
+    if (event->type != COMMAND_KEY_PUT) {
+        return NULL;
+    }
+    return job_ends_requested_rotation(event->result) ? "ON_DEMAND" : "AUTOMATIC";
+}
+
 void job_event_tell(struct trail *trail, const struct job_event *event) {
     const Redoubt__Result *result = event->result;
     const char *key_id = key_of(event);
@@ -39,8 +56,7 @@ void job_event_tell(struct trail *trail, const struct job_event *event) {
                                        .region = event->region,
                                        .account = event->account,
                                        .arn = arn,
-                                       .rotation =
-                                           event->type == COMMAND_KEY_PUT ? "AUTOMATIC" : NULL,
+                                       .rotation = rotation_of(event),
                                        .time_ms = world_wall_ms(event->world)};
     struct buf events;
 

@@ -19,4 +19,9 @@ struct job_event {
 /* Writes nothing if the command has changed nothing, or if its type has no event. */
 void job_event_tell(struct trail *trail, const struct job_event *event);
 
+/* A failover group's key is rotated in two commands, and only the second one is an event. A caller
+ * may have requested that rotation. */
+bool job_begins_rotation(const Redoubt__Result *result);
+bool job_ends_requested_rotation(const Redoubt__Result *result);
+
 #endif

@@ -1,7 +1,10 @@
 #include "jobs/key_copy_sender.h"
 
+#include "api/kms/op_kms_regions.h"
 #include "api/operations/op.h"
 #include "api/peer/key_changes.h"
+#include "api/peer/lost_keys.h"
+#include "api/protocol/admin_wire.h"
 #include "base/log.h"
 #include "jobs/document_call.h"
 #include "storage/engine/key.h"
@@ -145,10 +148,31 @@ static void pass_on_all(struct key_copy_sender *sender, struct key_copy_receiver
 
 /* --- this region's copies --- */
 
-static void send_where_due(struct key_copy_sender *sender, const char *document) {
+/* Returns true if the response had keys that this region has lost, and they are stored now. */
+static bool take_lost_keys(struct key_copy_sender *sender, const struct peer_call *call) {
+    struct err err = {.code = OK};
+    struct arena arena;
+
+    arena_init(&arena, ARENA_MAX);
+    char *document = arena_alloc(&arena, call->response.len + 1);
+
+    const bool has_keys = document != NULL && admin_text_read(&call->response, "document", document,
+                                                              call->response.len + 1);
+    const bool are_stored =
+        has_keys && lost_keys_restore(sender->job, sender->service, &arena, call->region,
+                                      key_exchange_decode(&arena, document), &err) == OK;
+
+    if (has_keys && !are_stored) {
+        LOG_WARN("keys.not_returned", F_STR("region", call->region), F_STR("error", err.message));
+    }
+    arena_fini(&arena);
+    return are_stored;
+}
+
+/* `digest` identifies the keys, without the position in the log that `document` also has. */
+static void send_where_due(struct key_copy_sender *sender, const char *document, uint64_t digest) {
     const uint64_t now_ms = job_now_ms(sender->job);
     const size_t len = strlen(document);
-    const uint64_t digest = key_hash(0, document, len);
     struct peer_call *calls[LIMIT_PEERS] = {NULL};
 
     for (size_t i = 0; i < sender->n_receivers; i++) {
@@ -170,6 +194,8 @@ static void send_where_due(struct key_copy_sender *sender, const char *document)
     }
     for (size_t i = 0; i < sender->n_receivers; i++) {
         if (calls[i] != NULL && !sender->receivers[i].is_silent) {
+            sender->receivers[i].repeat_ms =
+                take_lost_keys(sender, calls[i]) ? 0 : sender->receivers[i].repeat_ms;
             pass_on_all(sender, &sender->receivers[i]);
         }
         peer_call_free(calls[i]);
@@ -177,17 +203,21 @@ static void send_where_due(struct key_copy_sender *sender, const char *document)
 }
 
 /* Returns NULL if there is nobody to send to, or if the store cannot be read. */
-static const char *describe_keys(struct key_copy_sender *sender, struct arena *arena) {
+static const char *describe_keys(struct key_copy_sender *sender, struct arena *arena,
+                                 uint64_t *ret_digest) {
     struct view *view = view_new(sender->service->engine);
     Redoubt__KeyCopies copies;
     const bool is_read =
         view != NULL && find_receivers(sender, view) == OK && sender->n_receivers > 0 &&
         key_copies_of_own_keys(view, sender->service->region, arena, &copies) == OK;
+    const char *undated = is_read ? op_pack(arena, &copies.base) : NULL;
+    const bool is_dated = undated != NULL && key_copies_date(view, arena, &copies) == OK;
 
     view_free(view);
-    if (!is_read) {
+    if (!is_dated) {
         return NULL;
     }
+    *ret_digest = key_hash(0, undated, strlen(undated));
     if (copies.is_too_large && !sender->is_too_large) {
         LOG_WARN("keys.copies_too_large",
                  F_STR("detail", "the policies and grants of this region's KMS keys are too large "
@@ -207,11 +237,12 @@ void key_copies_job(struct job *job, void *service) {
         struct arena arena;
 
         arena_init(&arena, ARENA_MAX);
-        const char *document = describe_keys(&sender, &arena);
+        uint64_t digest = 0;
+        const char *document = describe_keys(&sender, &arena, &digest);
 
         pause_ms = 0;
         if (document != NULL) {
-            send_where_due(&sender, document);
+            send_where_due(&sender, document, digest);
             pause_ms = strlen(document) / CHANGED_BYTES_PER_MS;
         }
         arena_fini(&arena);

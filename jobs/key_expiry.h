@@ -16,13 +16,15 @@ struct key_task {
 struct key_tasks {
     struct key_task items[LIMIT_JOBS_BATCH];
     size_t n;
+    bool has_awaited; /* a group's key is between the two steps of a rotation, or is about to be */
 };
 
 /* Scans the keys of all accounts, and returns up to LIMIT_JOBS_BATCH that are due at `now_ms`. */
 MUSTCHECK enum errc key_jobs_find(const struct view *view, int64_t now_ms, struct key_tasks *ret);
-/* Returns an owned proposal for the key. Returns NULL if the key is no longer due, or if the
- * command cannot be built. */
+/* Returns an owned proposal for a key that was found in this view. Returns NULL if the key is no
+ * longer due, or if the command cannot be built. */
 struct proposal *key_jobs_propose(const struct view *view, struct keyring *keyring,
-                                  const struct key_task *task, int64_t now_ms);
+                                  const struct world *world, const struct key_task *task,
+                                  int64_t now_ms);
 
 #endif

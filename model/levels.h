@@ -60,6 +60,8 @@ enum {
 
 /* Not released yet */
 enum {
+    /* A failover group can own KMS keys, and its prefix can be widened. */
+    LEVEL_OF_GROUP_KEYS = 12,
     /* The identities are a built-in failover group. */
     LEVEL_OF_IDENTITY_GROUP = 12,
     /* A failover group still accepts requests that are signed for a removed member. */

@@ -8,10 +8,12 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/wipe.h"
+#include "model/secret_id.h"
 #include "net/peer_regions.h"
 #include "replication/directory_page.h"
 #include "replication/groups/group_discovery.h"
 #include "replication/groups/group_inbound.h"
+#include "replication/groups/group_inbound_keys.h"
 #include "replication/inbound_check.h"
 #include "replication/wire.h"
 #include "state/commands/envelope.h"
@@ -19,7 +21,9 @@
 #include "state/commands/inbound.h"
 #include "state/commands/parts.h"
 #include "state/commands/replica_key.h"
+#include "storage/groups/group_role.h"
 #include "storage/groups/groups.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/lives.h"
 #include "storage/origin.h"
 #include "storage/overwritten.h"
@@ -73,6 +77,7 @@ static void work_fini(struct work *work) {
                 work->items[i].secret->kms_key_id = NULL; /* it was borrowed */
             }
             sealed_values_fini(&work->sealed[i]);
+            free(work->items != NULL ? work->items[i].keys : NULL);
         }
     }
     directory_answer_fini(&work->directory);
@@ -230,6 +235,27 @@ static bool sealed_values_alloc(struct sealed_values *sealed, size_t n) {
     return sealed->values && sealed->ptrs && sealed->digests;
 }
 
+static enum errc seal_in_group(const struct work *work, const Redoubt__WireItem *wire,
+                               const struct vault_place *place, const Redoubt__WireValue *value,
+                               const char *key_id, struct sealed_values *sealed) {
+    const Redoubt__GroupReplica *replica = grouped_replica(wire->secret->group, place->region);
+    const struct value_destination to = {.keyring = work->context->keyring,
+                                         .view = work->view,
+                                         .place = place,
+                                         .own_key = key_id,
+                                         .has_named_key =
+                                             replica != NULL && replica->kms_key_id != NULL,
+                                         .items = work->items,
+                                         .n_items = (size_t)(sealed - work->sealed) + 1};
+    Redoubt__Sealed **ret = &sealed->values[sealed->n].sealed;
+    const enum errc code = group_inbound_seal(&to, value, ret, sealed->digests[sealed->n]);
+
+    if (code != OK) {
+        redoubt__sealed__free_unpacked(*ret, NULL);
+    }
+    return code;
+}
+
 static enum errc seal_value(struct work *work, const Redoubt__WireItem *wire,
                             const Redoubt__WireValue *value, const char *key_id,
                             struct sealed_values *sealed, struct err *err) {
@@ -244,8 +270,10 @@ static enum errc seal_value(struct work *work, const Redoubt__WireItem *wire,
     enum errc code;
 
     redoubt__new_value__init(out);
-    code = vault_seal(work->context->keyring, work->view, &place, key_id, value->kind, &plaintext,
-                      &out->sealed, sealed->digests[at], err);
+    code = work->is_group
+               ? seal_in_group(work, wire, &place, value, key_id, sealed)
+               : vault_seal(work->context->keyring, work->view, &place, key_id, value->kind,
+                            &plaintext, &out->sealed, sealed->digests[at], err);
     if (code != OK) {
         return code;
     }
@@ -361,6 +389,10 @@ static enum errc take_upsert(struct work *work, size_t at, struct err *err) {
     if (code == ERR_RESOURCE_NOT_FOUND) {
         return make_prerequisite(work, wire->account, err);
     }
+    if (code == ERR_OUTDATED) { /* the repetition of a pending name brings its keys along */
+        item_decide(item, REDOUBT__VERDICT__VERDICT_NEED_VALUES);
+        return OK;
+    }
     if (code == ERR_INVALID_PARAMETER || code == ERR_ENCRYPTION_FAILURE ||
         code == ERR_ACCESS_DENIED) {
         item_decide(item, code == ERR_ACCESS_DENIED ? REDOUBT__VERDICT__VERDICT_DENIED_THERE
@@ -444,13 +476,26 @@ static enum errc take_group_item(struct work *work, size_t at, struct err *err) 
     if (wire->identities != NULL) {
         return take_identities(work, err);
     }
-    if (!inbound_place_is_valid(wire->account, wire->name) || wire->generation > INT64_MAX) {
+    struct key_item place;
+    const bool is_of_key =
+        wire->name != NULL && key_item_parse(wire->name, &place) && account_is_valid(wire->account);
+
+    if (!(is_of_key || inbound_place_is_valid(wire->account, wire->name)) ||
+        wire->generation > INT64_MAX) {
         return err_set(err, ERR_MALFORMED, "an item of the page has an invalid name or stamp");
     }
     item->account = wire->account;
     item->name = wire->name;
     item->force = wire->force;
     item->ballot = wire->ballot;
+    item->alias_target = wire->alias_target;
+    item->grant = wire->grant;
+    const enum errc code =
+        group_inbound_wrap_keys(work->context->keyring, &work->memory.allocator, wire, item);
+
+    if (code != OK || is_of_key) {
+        return code;
+    }
     if (wire->has_failure) {
         return take_failure(work, at, err);
     }
@@ -569,6 +614,11 @@ static enum errc take_group(struct work *work, unsigned level, struct err *err) 
         level < LEVEL_OF_IDENTITY_GROUP) {
         return err_set(err, ERR_MALFORMED,
                        "the region's level is too low for the group of the identities");
+    }
+    if ((wire->group->self->owns_keys || wire->group->self->has_prefix_length) &&
+        level < LEVEL_OF_GROUP_KEYS) {
+        return err_set(err, ERR_MALFORMED,
+                       "the region's level is too low for a group with keys or a widened prefix");
     }
     wire->items = wire->group_items;
     wire->n_items = wire->n_group_items;

@@ -1,6 +1,8 @@
 #include "storage/key_copies.h"
 
 #include "storage/grants.h"
+#include "storage/groups/owned_keys.h"
+#include "storage/lives.h"
 #include "storage/txn_inner.h"
 
 #include <stdlib.h>
@@ -64,6 +66,8 @@ const Redoubt__KeyCopy *key_copies_find(const Redoubt__KeyCopies *copies, const 
 
 /* An upper bound for the tag and the length that protobuf puts before a field. */
 enum { FIELD_OVERHEAD = 5 };
+/* An upper bound for the fields that key_copies_date adds. */
+enum { DATE_BYTES = 64 * (LIVES_MAX + 2) };
 
 struct collector {
     const struct view *view;
@@ -118,6 +122,10 @@ struct grant_scan {
     Redoubt__KeyCopy *key;
 };
 
+static char *copy_text(struct arena *arena, const char *text) {
+    return text != NULL ? arena_strdup(arena, text) : NULL;
+}
+
 static bool take_grant(void *arg, const Redoubt__Grant *grant) {
     const struct grant_scan *scan = arg;
     struct arena *arena = scan->collector->arena;
@@ -128,7 +136,15 @@ static bool take_grant(void *arg, const Redoubt__Grant *grant) {
     }
     redoubt__grant__init(copy);
     copy->grantee = arena_strdup(arena, grant->grantee);
-    copy->grantee_id = grant->grantee_id != NULL ? arena_strdup(arena, grant->grantee_id) : NULL;
+    copy->grantee_id = copy_text(arena, grant->grantee_id);
+    if (scan->key->primary != NULL) {
+        copy->id = copy_text(arena, grant->id);
+        copy->name = copy_text(arena, grant->name);
+        copy->retiring = copy_text(arena, grant->retiring);
+        copy->retiring_id = copy_text(arena, grant->retiring_id);
+        copy->issuer = copy_text(arena, grant->issuer);
+        FIELD_SET(copy, created_ms, grant->created_ms);
+    }
     copy->has_is_whole = copy->is_whole = grant->is_whole;
     for (size_t i = 0; i < grant->n_operations; i++) {
         APPEND(arena, copy, operations, arena_strdup(arena, grant->operations[i]));
@@ -158,16 +174,24 @@ static bool take_policy(struct collector *collector, const char *policy, Redoubt
 static bool take_key(void *arg, const char *account, const Redoubt__Key *key) {
     struct collector *collector = arg;
     struct arena *arena = collector->arena;
-    Redoubt__KeyCopy *copy = key->is_customers ? arena_alloc(arena, sizeof(*copy)) : NULL;
+    bool is_owned = false;
 
-    if (copy == NULL) {
-        return !arena->failed;
+    collector->code = view_key_is_owned(collector->view, key, &is_owned);
+    Redoubt__KeyCopy *copy =
+        key->is_customers && !is_owned ? arena_alloc(arena, sizeof(*copy)) : NULL;
+
+    if (copy == NULL || collector->code != OK) {
+        return !arena->failed && collector->code == OK;
     }
     redoubt__key_copy__init(copy);
     copy->account = arena_strdup(arena, account);
     copy->id = arena_strdup(arena, key->id);
-    copy->primary =
-        key->multi_region != NULL ? arena_strdup(arena, key->multi_region->primary) : NULL;
+    FIELD_SET(copy, state, key->state);
+    if (key->multi_region != NULL) {
+        copy->primary = arena_strdup(arena, key->multi_region->primary);
+        copy->description = copy_text(arena, key->description);
+        FIELD_SET(copy, created_ms, key->created_ms);
+    }
     for (size_t i = 0; i < key->n_tags; i++) {
         APPEND(arena, copy, tags, copy_pair(arena, key->tags[i]));
     }
@@ -191,24 +215,34 @@ static int compare_keys(const void *left, const void *right) {
     return order != 0 ? order : strcmp(a->id, b->id);
 }
 
+Redoubt__KeyCopy *key_copies_find_id(const Redoubt__KeyCopies *copies, const char *account,
+                                     const char *key_id) {
+    const Redoubt__KeyCopy wanted = {.account = (char *)(uintptr_t)account,
+                                     .id = (char *)(uintptr_t)key_id};
+    Redoubt__KeyCopy **found = copies->n_keys > 0
+                                   ? bsearch(&(const Redoubt__KeyCopy *){&wanted}, copies->keys,
+                                             copies->n_keys, sizeof(void *), compare_keys)
+                                   : NULL;
+
+    return found != NULL ? *found : NULL;
+}
+
 static bool take_alias(void *arg, const char *alias, const char *key_id) {
     struct collector *collector = arg;
-    const Redoubt__KeyCopy wanted = {.account = (char *)(uintptr_t)collector->account,
-                                     .id = (char *)(uintptr_t)key_id};
-    Redoubt__KeyCopy **found =
-        bsearch(&(const Redoubt__KeyCopy *){&wanted}, collector->copies->keys,
-                collector->copies->n_keys, sizeof(void *), compare_keys);
+    Redoubt__KeyCopy *found = key_copies_find_id(collector->copies, collector->account, key_id);
 
     if (found != NULL && has_room(collector, strlen(alias))) {
-        APPEND(collector->arena, *found, aliases, arena_strdup(collector->arena, alias));
+        APPEND(collector->arena, found, aliases, arena_strdup(collector->arena, alias));
     }
     return !collector->copies->is_too_large && !collector->arena->failed;
 }
 
 enum errc key_copies_of_own_keys(const struct view *view, const char *region, struct arena *arena,
                                  Redoubt__KeyCopies *ret) {
-    struct collector collector = {
-        .view = view, .arena = arena, .copies = ret, .bytes = strlen(region) + 2 * FIELD_OVERHEAD};
+    struct collector collector = {.view = view,
+                                  .arena = arena,
+                                  .copies = ret,
+                                  .bytes = strlen(region) + 2 * FIELD_OVERHEAD + DATE_BYTES};
 
     redoubt__key_copies__init(ret);
     ret->region = arena_strdup(arena, region);
@@ -226,6 +260,33 @@ enum errc key_copies_of_own_keys(const struct view *view, const char *region, st
         ret->n_keys = ret->n_policies = 0;
     }
     return code == OK && arena->failed ? ERR_NO_MEMORY : code;
+}
+
+static void free_lives(void *lives) {
+    redoubt__lives__free_unpacked(lives, NULL);
+}
+
+enum errc key_copies_date(const struct view *view, struct arena *arena,
+                          Redoubt__KeyCopies *copies) {
+    Redoubt__Moment *moment = arena_alloc(arena, sizeof(*moment));
+    Redoubt__Region *region = NULL;
+    Redoubt__Lives *lives = NULL;
+    enum errc code = moment != NULL ? view_lives(view, &lives) : ERR_NO_MEMORY;
+
+    if (code != OK || (lives != NULL && !arena_at_end(arena, free_lives, lives))) {
+        return code != OK ? code : ERR_NO_MEMORY;
+    }
+    redoubt__moment__init(moment);
+    FIELD_SET(moment, life, lives_present(lives));
+    moment->has_index = true;
+    code = view_applied(view, &moment->index);
+    code = code == OK ? view_region(view, &region) : code;
+    copies->moment = moment;
+    copies->lives = lives != NULL ? lives->items : NULL;
+    copies->n_lives = lives != NULL ? lives->n_items : 0;
+    FIELD_SET(copies, began_ms, region != NULL ? region->began_ms : 0);
+    redoubt__region__free_unpacked(region, NULL);
+    return code;
 }
 
 /* --- rows --- */

@@ -18,9 +18,15 @@ bool key_copies_are_valid(const Redoubt__KeyCopies *copies);
 /* `name` is a key's id or an alias. Returns NULL if `copies` has no such key. */
 const Redoubt__KeyCopy *key_copies_find(const Redoubt__KeyCopies *copies, const char *account,
                                         const char *name);
-/* Describes the customer keys of the view's own region in *ret, which lives in `arena`. */
+/* Finds a key by its id alone, in logarithmic time. `copies` must not be NULL. */
+Redoubt__KeyCopy *key_copies_find_id(const Redoubt__KeyCopies *copies, const char *account,
+                                     const char *key_id);
+/* Describes the regional customer keys of the view's own region in *ret, which lives in `arena`. */
 MUSTCHECK enum errc key_copies_of_own_keys(const struct view *view, const char *region,
                                            struct arena *arena, Redoubt__KeyCopies *ret);
+/* Adds the view's position in the region's history to copies of the same view. */
+MUSTCHECK enum errc key_copies_date(const struct view *view, struct arena *arena,
+                                    Redoubt__KeyCopies *copies);
 
 /* *ret is NULL if no copy has arrived. A region without customer keys has an empty copy. */
 MUSTCHECK enum errc view_key_copies(const struct view *view, const char *region,

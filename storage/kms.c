@@ -1,6 +1,7 @@
 #include "storage/kms.h"
 
 #include "base/bytes.h"
+#include "storage/groups/groups.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -27,7 +28,7 @@ bool kms_next_rotation(const Redoubt__Key *key, int64_t *ret_ms) {
     return true;
 }
 
-static bool note_rotation(Redoubt__Key *key, int64_t now_ms, bool on_demand) {
+static bool note_rotation(Redoubt__Key *key, uint32_t number, int64_t now_ms, bool on_demand) {
     Redoubt__KeyRotation **rotations =
         reallocarray(key->rotations, key->n_rotations + 1, sizeof(*rotations));
     Redoubt__KeyRotation *rotation = malloc(sizeof(*rotation));
@@ -41,7 +42,7 @@ static bool note_rotation(Redoubt__Key *key, int64_t now_ms, bool on_demand) {
     }
     redoubt__key_rotation__init(rotation);
     rotation->has_version = 1;
-    rotation->version = key->versions[key->n_versions - 1]->number;
+    rotation->version = number;
     rotation->has_rotated_ms = 1;
     rotation->rotated_ms = now_ms;
     rotation->has_on_demand = on_demand;
@@ -50,19 +51,51 @@ static bool note_rotation(Redoubt__Key *key, int64_t now_ms, bool on_demand) {
     return true;
 }
 
-enum errc kms_rotate(struct keyring *keyring, const char *account, Redoubt__Key *key,
-                     int64_t now_ms, bool on_demand, struct err *err) {
-    enum errc code;
+/* A counter would give a number a second time after a failover has lost a rotation. */
+static uint32_t next_number(const struct world *world, const Redoubt__Key *key) {
+    uint32_t number = key->versions[key->n_versions - 1]->number;
 
+    if (key->group == NULL) {
+        return number + 1;
+    }
+    while (vault_key_version(key, number) != NULL) {
+        world_random(world, &number, sizeof(number));
+    }
+    return number;
+}
+
+const Redoubt__KeyVersion *kms_awaited_version(const Redoubt__Key *key) {
+    return key->group != NULL && key->group->has_pending_version
+               ? vault_key_version(key, key->group->pending_version)
+               : NULL;
+}
+
+enum errc kms_complete_rotation(Redoubt__Key *key, int64_t now_ms, struct err *err) {
+    const Redoubt__KeyVersion *version = kms_awaited_version(key);
+
+    key->group->has_pending_version = false;
+    return note_rotation(key, version->number, now_ms, version->on_demand)
+               ? OK
+               : err_default(err, ERR_NO_MEMORY);
+}
+
+enum errc kms_rotate(struct keyring *keyring, const struct world *world, const char *account,
+                     Redoubt__Key *key, int64_t now_ms, bool on_demand, struct err *err) {
     if (key->n_versions >= LIMIT_KEY_VERSIONS) {
         return err_set(err, ERR_KMS_LIMIT_EXCEEDED, "A key can't have more than %d versions.",
                        LIMIT_KEY_VERSIONS);
     }
-    code = vault_add_version(keyring, account, key, err);
+    const uint32_t number = next_number(world, key);
+    const enum errc code = vault_add_version(keyring, account, key, number, err);
+
     if (code != OK) {
         return code;
     }
-    if (!note_rotation(key, now_ms, on_demand)) {
+    if (key->group != NULL) {
+        FIELD_SET(key->group, pending_version, number);
+        FIELD_SET(key->versions[key->n_versions - 1], started_ms, now_ms);
+        FIELD_SET(key->versions[key->n_versions - 1], on_demand, on_demand);
+    } else if (!note_rotation(key, number, now_ms, on_demand)) {
         return err_default(err, ERR_NO_MEMORY);
     }
     if (!on_demand && key->has_next_rotation_ms) {
@@ -83,6 +116,7 @@ struct keyring_binding kms_binding(const char *account, const Redoubt__Key *key,
         .wrapped_key = version->wrapped.data,
         .wrapped_key_len = version->wrapped.len,
         .is_multi_region = key->multi_region != NULL,
+        .message_region = key->group != NULL ? key->group->home : NULL,
     };
 }
 

@@ -29,10 +29,16 @@ static inline bool kms_is_scheduled(const Redoubt__Key *key) {
 
 /* When the key is due to be rotated by itself; false: never. The service's own are each year. */
 MUSTCHECK bool kms_next_rotation(const Redoubt__Key *key, int64_t *ret_ms);
-/* Gives the record, which the caller owns, a new version, and notes it. One that was due sets the
- * date of the next. ERR_KMS_LIMIT_EXCEEDED: the key has as many as it can. */
-MUSTCHECK enum errc kms_rotate(struct keyring *keyring, const char *account, Redoubt__Key *key,
-                               int64_t now_ms, bool on_demand, struct err *err);
+/* Gives the record, which the caller owns, a new version. A rotation that was due sets the date of
+ * the next one. The new version of a group's key encrypts only after kms_complete_rotation. Returns
+ * ERR_KMS_LIMIT_EXCEEDED if the key has no room for another version. */
+MUSTCHECK enum errc kms_rotate(struct keyring *keyring, const struct world *world,
+                               const char *account, Redoubt__Key *key, int64_t now_ms,
+                               bool on_demand, struct err *err);
+/* Returns the version of a group's key that waits for kms_complete_rotation, or NULL. */
+const Redoubt__KeyVersion *kms_awaited_version(const Redoubt__Key *key);
+/* Makes the awaited version the one that encrypts. The caller owns the record. */
+MUSTCHECK enum errc kms_complete_rotation(Redoubt__Key *key, int64_t now_ms, struct err *err);
 
 /* --- Ciphertexts -------------------------------------------------------------------------------
  */

@@ -139,7 +139,7 @@ const Redoubt__KeyVersion *kms_pending_version(const Redoubt__Key *key) {
             return key->versions[i];
         }
     }
-    return NULL;
+    return kms_awaited_version(key);
 }
 
 /* Counts the other regions that have the key. With `unconfirmed`, it counts only the regions that

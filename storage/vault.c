@@ -30,10 +30,10 @@ static bool take_field(const char **text, const char *wanted) {
     return is_wanted;
 }
 
-/* The resource of arn:PARTITION:kms:REGION:ACCOUNT:RESOURCE when region and account are ours:
- * *ret_resource is borrowed from `arn`, NULL when it is not ours or no such ARN. */
+/* Reads arn:PARTITION:kms:REGION:ACCOUNT:RESOURCE. *ret_resource is borrowed from `arn`, and is
+ * NULL for any other text or account. *ret_is_here tells whether the ARN names this region. */
 static enum errc arn_resource(const struct view *view, const char *account, const char *arn,
-                              const char **ret_resource) {
+                              const char **ret_resource, bool *ret_is_here) {
     Redoubt__Region *region = NULL;
     const char *at = arn;
     enum errc code = view_region(view, &region);
@@ -42,10 +42,12 @@ static enum errc arn_resource(const struct view *view, const char *account, cons
         return code;
     }
     *ret_resource = NULL;
-    /* Before RegionInit the state knows no name of its own: then any region will do. */
-    if (take_field(&at, "arn") && take_field(&at, NULL) && take_field(&at, "kms") &&
-        take_field(&at, region ? region->name : NULL) && take_field(&at, account)) {
-        *ret_resource = at;
+    if (take_field(&at, "arn") && take_field(&at, NULL) && take_field(&at, "kms")) {
+        /* Before RegionInit the state knows no name of its own: then any region will do. */
+        *ret_is_here = take_field(&at, region ? region->name : NULL);
+        if ((*ret_is_here || take_field(&at, NULL)) && take_field(&at, account)) {
+            *ret_resource = at;
+        }
     }
     if (region != NULL) {
         redoubt__region__free_unpacked(region, NULL);
@@ -115,27 +117,52 @@ static enum errc resolve_id(const struct view *view, const char *account, const 
     return OK;
 }
 
+/* A secret goes on naming a group's key by any member's ARN, also after the group has ended. The
+ * API checks the region when a caller names the key. */
+static enum errc check_shared(const struct view *view, const char *account, const char *key_id,
+                              struct err *err) {
+    Redoubt__Key *key = NULL;
+    const enum errc code = view_key(view, account, key_id, &key);
+    const bool is_shared = key != NULL && key->group != NULL;
+
+    redoubt__key__free_unpacked(key, NULL);
+    return code != OK ? err_default(err, code) : is_shared ? OK : invalid_key(err);
+}
+
+static enum errc resolve_arn(const struct view *view, const char *account, const char *arn,
+                             char **ret, struct err *err) {
+    const char *resource = NULL;
+    char *key_id = NULL;
+    bool is_here = false;
+    enum errc code = arn_resource(view, account, arn, &resource, &is_here);
+
+    if (code != OK || resource == NULL) {
+        return code != OK ? err_default(err, code) : invalid_key(err);
+    }
+    if (starts_with(resource, "key/")) {
+        code = resolve_id(view, account, resource + strlen("key/"), &key_id, err);
+    } else if (starts_with(resource, "alias/") &&
+               (is_here || !starts_with(resource, "alias/aws/"))) {
+        code = resolve_alias(view, account, resource, &key_id, err);
+    } else {
+        code = invalid_key(err);
+    }
+    code = code == OK && !is_here ? check_shared(view, account, key_id, err) : code;
+    if (code != OK) {
+        free(key_id);
+        return code;
+    }
+    *ret = key_id;
+    return OK;
+}
+
 enum errc vault_resolve_key(const struct view *view, const char *account, const char *kms_key_id,
                             char **ret, struct err *err) {
     const char *wanted = kms_key_id && *kms_key_id ? kms_key_id : VAULT_DEFAULT_ALIAS;
-    enum errc code;
 
-    if (starts_with(wanted, "arn:")) {
-        const char *resource = NULL;
-        code = arn_resource(view, account, wanted, &resource);
-        if (code != OK) {
-            return err_default(err, code);
-        }
-        if (resource != NULL && starts_with(resource, "key/")) {
-            return resolve_id(view, account, resource + strlen("key/"), ret, err);
-        }
-        if (resource == NULL || !starts_with(resource, "alias/")) {
-            return invalid_key(err);
-        }
-        wanted = resource;
-    }
-    return starts_with(wanted, "alias/") ? resolve_alias(view, account, wanted, ret, err)
-                                         : resolve_id(view, account, wanted, ret, err);
+    return starts_with(wanted, "arn:")     ? resolve_arn(view, account, wanted, ret, err)
+           : starts_with(wanted, "alias/") ? resolve_alias(view, account, wanted, ret, err)
+                                           : resolve_id(view, account, wanted, ret, err);
 }
 
 enum errc vault_resolve_any_key(const struct view *view, const char *account,
@@ -192,8 +219,7 @@ static Redoubt__KeyVersion *version_new(uint32_t number, const struct buf *wrapp
 }
 
 enum errc vault_add_version(struct keyring *keyring, const char *account, Redoubt__Key *key,
-                            struct err *err) {
-    uint32_t number = key->n_versions == 0 ? 1 : key->versions[key->n_versions - 1]->number + 1;
+                            uint32_t number, struct err *err) {
     Redoubt__KeyVersion **versions =
         reallocarray(key->versions, key->n_versions + 1, sizeof(*versions));
     uint8_t root[KEYRING_ROOT_ID];
@@ -235,7 +261,7 @@ enum errc vault_new_key(struct keyring *keyring, const struct world *world, cons
     key->state = REDOUBT__KEY_STATE__KEY_ENABLED;
     key->has_created_ms = 1;
     key->created_ms = world_wall_ms(world);
-    code = key->id != NULL ? vault_add_version(keyring, account, key, err)
+    code = key->id != NULL ? vault_add_version(keyring, account, key, 1, err)
                            : err_default(err, ERR_NO_MEMORY);
     if (code != OK) {
         redoubt__key__free_unpacked(key, NULL);
@@ -245,10 +271,14 @@ enum errc vault_new_key(struct keyring *keyring, const struct world *world, cons
     return OK;
 }
 
+/* A key's state restricts its callers. The members of a group copy values whatever that state is.
+ */
+enum use { FOR_CALLER, FOR_MEMBER };
+
 /* An enabled key, and whose it is; ERR_CRYPTO when there is none, for the caller to name after its
  * act. */
 static enum errc usable_key(const struct view *view, const char *account, const char *name,
-                            char ret_account[LIMIT_ACCOUNT + 1], Redoubt__Key **ret) {
+                            enum use use, char ret_account[LIMIT_ACCOUNT + 1], Redoubt__Key **ret) {
     Redoubt__Key *key = NULL;
     const char *key_id = name != NULL ? vault_key_of(account, name, ret_account) : NULL;
     enum errc code = key_id != NULL ? view_key(view, ret_account, key_id, &key) : OK;
@@ -256,7 +286,8 @@ static enum errc usable_key(const struct view *view, const char *account, const 
     if (code != OK) {
         return code;
     }
-    if (key == NULL || !key->has_state || key->state != REDOUBT__KEY_STATE__KEY_ENABLED) {
+    if (key == NULL || ((!key->has_state || key->state != REDOUBT__KEY_STATE__KEY_ENABLED) &&
+                        (use == FOR_CALLER || key->group == NULL))) {
         if (key != NULL) {
             redoubt__key__free_unpacked(key, NULL);
         }
@@ -276,7 +307,7 @@ const Redoubt__KeyVersion *vault_key_version(const Redoubt__Key *key, uint32_t n
 }
 
 const Redoubt__KeyVersion *vault_sealing_version(const Redoubt__Key *key) {
-    if (key->multi_region == NULL) {
+    if (key->multi_region == NULL && key->group == NULL) {
         return key->versions[key->n_versions - 1];
     }
     return key->n_rotations > 0
@@ -336,40 +367,52 @@ enum errc vault_digest(struct keyring *keyring, const struct vault_place *place,
     return keyring_value_digest(keyring, place->account, arn, (int)kind, value, ret_digest);
 }
 
+static enum errc seal_under(struct keyring *keyring, const struct vault_place *place,
+                            const char *key_name, const char *key_account, const Redoubt__Key *key,
+                            const struct secret *value, Redoubt__Sealed **ret) {
+    const Redoubt__KeyVersion *version = key->n_versions > 0 ? vault_sealing_version(key) : NULL;
+    char arn[ARN_MAX];
+    struct buf wrapped;
+    struct buf ciphertext;
+
+    if (version == NULL) {
+        return ERR_CRYPTO;
+    }
+    secret_seal_name(arn, sizeof(arn), place->region, place->account, place->name, place->suffix);
+    const struct keyring_binding binding = binding_of(place, arn, key_account, key, version);
+
+    buf_init(&wrapped, KEYRING_KEY + KEYRING_OVERHEAD);
+    buf_init(&ciphertext, value->len + KEYRING_OVERHEAD);
+    enum errc code = keyring_seal(keyring, &binding, value, &wrapped, &ciphertext);
+
+    if (code == OK) {
+        *ret = sealed_new(key_name, version, &wrapped, &ciphertext);
+        code = *ret != NULL ? OK : ERR_NO_MEMORY;
+    }
+    buf_fini(&wrapped);
+    buf_fini(&ciphertext);
+    return code;
+}
+
+static enum errc seal_named(struct keyring *keyring, const struct view *view,
+                            const struct vault_place *place, const char *key_name, enum use use,
+                            const struct secret *value, Redoubt__Sealed **ret) {
+    char key_account[LIMIT_ACCOUNT + 1];
+    Redoubt__Key *key = NULL;
+    enum errc code = usable_key(view, place->account, key_name, use, key_account, &key);
+
+    code = code == OK ? seal_under(keyring, place, key_name, key_account, key, value, ret) : code;
+    redoubt__key__free_unpacked(key, NULL);
+    return code;
+}
+
 enum errc vault_seal(struct keyring *keyring, const struct view *view,
                      const struct vault_place *place, const char *key_name, Redoubt__ValueKind kind,
                      const struct secret *value, Redoubt__Sealed **ret, uint8_t ret_digest[32],
                      struct err *err) {
-    char arn[ARN_MAX];
-    char key_account[LIMIT_ACCOUNT + 1];
-    Redoubt__Key *key = NULL;
     Redoubt__Sealed *sealed = NULL;
-    const Redoubt__KeyVersion *version;
-    struct keyring_binding binding;
-    struct buf wrapped;
-    struct buf ciphertext;
-    enum errc code = usable_key(view, place->account, key_name, key_account, &key);
+    enum errc code = seal_named(keyring, view, place, key_name, FOR_CALLER, value, &sealed);
 
-    if (code != OK) {
-        return vault_failed(code, ERR_ENCRYPTION_FAILURE, err);
-    }
-    buf_init(&wrapped, KEYRING_KEY + KEYRING_OVERHEAD);
-    buf_init(&ciphertext, value->len + KEYRING_OVERHEAD);
-    code = ERR_CRYPTO;
-    if (key->n_versions > 0) {
-        version = vault_sealing_version(key);
-        secret_seal_name(arn, sizeof(arn), place->region, place->account, place->name,
-                         place->suffix);
-        binding = binding_of(place, arn, key_account, key, version);
-        code = keyring_seal(keyring, &binding, value, &wrapped, &ciphertext);
-        if (code == OK) {
-            sealed = sealed_new(key_name, version, &wrapped, &ciphertext);
-            code = sealed ? OK : ERR_NO_MEMORY;
-        }
-    }
-    buf_fini(&wrapped);
-    buf_fini(&ciphertext);
-    redoubt__key__free_unpacked(key, NULL);
     if (code != OK) {
         return vault_failed(code, ERR_ENCRYPTION_FAILURE, err);
     }
@@ -382,16 +425,28 @@ enum errc vault_seal(struct keyring *keyring, const struct view *view,
     return OK;
 }
 
+enum errc vault_seal_copy(struct keyring *keyring, const struct view *view,
+                          const struct vault_place *place, const char *key_name,
+                          const Redoubt__Key *arriving, const struct secret *value,
+                          Redoubt__Sealed **ret) {
+    enum errc code = seal_named(keyring, view, place, key_name, FOR_MEMBER, value, ret);
+
+    if (code == ERR_CRYPTO && arriving != NULL) {
+        code = seal_under(keyring, place, key_name, place->account, arriving, value, ret);
+    }
+    return code == ERR_CRYPTO ? ERR_ENCRYPTION_FAILURE : code;
+}
+
 /* One ciphertext alone, whatever others it has. ERR_CRYPTO: it does not open. */
 static enum errc open_one(struct keyring *keyring, const struct view *view,
                           const struct vault_place *place, const Redoubt__Sealed *sealed,
-                          struct secret *ret) {
+                          enum use use, struct secret *ret) {
     char arn[ARN_MAX];
     char key_account[LIMIT_ACCOUNT + 1];
     Redoubt__Key *key = NULL;
     const Redoubt__KeyVersion *version;
     struct keyring_binding binding;
-    enum errc code = usable_key(view, place->account, sealed->key_id, key_account, &key);
+    enum errc code = usable_key(view, place->account, sealed->key_id, use, key_account, &key);
 
     if (code != OK) {
         return code;
@@ -410,25 +465,39 @@ static enum errc open_one(struct keyring *keyring, const struct view *view,
     return code;
 }
 
+static enum errc open_any(struct keyring *keyring, const struct view *view,
+                          const struct vault_place *place, const Redoubt__Sealed *sealed,
+                          enum use use, struct secret *ret) {
+    enum errc code = open_one(keyring, view, place, sealed, use, ret);
+
+    for (size_t i = 0; code == ERR_CRYPTO && i < sealed->n_others; i++) {
+        code = open_one(keyring, view, place, sealed->others[i], use, ret);
+    }
+    return code == ERR_CRYPTO ? ERR_DECRYPTION_FAILURE : code;
+}
+
 enum errc vault_open(struct keyring *keyring, const struct view *view,
                      const struct vault_place *place, const Redoubt__Sealed *sealed,
                      struct secret *ret, struct err *err) {
-    enum errc code = open_one(keyring, view, place, sealed, ret);
+    const enum errc code = open_any(keyring, view, place, sealed, FOR_CALLER, ret);
 
-    for (size_t i = 0; code == ERR_CRYPTO && i < sealed->n_others; i++) {
-        code = open_one(keyring, view, place, sealed->others[i], ret);
-    }
-    return code == OK ? OK : vault_failed(code, ERR_DECRYPTION_FAILURE, err);
+    return code == OK ? OK : err_default(err, code);
+}
+
+enum errc vault_open_copy(struct keyring *keyring, const struct view *view,
+                          const struct vault_place *place, const Redoubt__Sealed *sealed,
+                          struct secret *ret) {
+    return open_any(keyring, view, place, sealed, FOR_MEMBER, ret);
 }
 
 enum errc vault_has_key(const struct view *view, const char *account, const Redoubt__Sealed *sealed,
                         bool *ret) {
     char key_account[LIMIT_ACCOUNT + 1];
     Redoubt__Key *key = NULL;
-    enum errc code = usable_key(view, account, sealed->key_id, key_account, &key);
+    enum errc code = usable_key(view, account, sealed->key_id, FOR_CALLER, key_account, &key);
 
     for (size_t i = 0; code == ERR_CRYPTO && i < sealed->n_others; i++) {
-        code = usable_key(view, account, sealed->others[i]->key_id, key_account, &key);
+        code = usable_key(view, account, sealed->others[i]->key_id, FOR_CALLER, key_account, &key);
     }
     *ret = code == OK;
     redoubt__key__free_unpacked(key, NULL);

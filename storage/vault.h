@@ -36,14 +36,13 @@ const char *vault_key_of(const char *account, const char *name,
 MUSTCHECK enum errc vault_new_key(struct keyring *keyring, const struct world *world,
                                   const char *account, Redoubt__Key **ret, struct err *err);
 
-/* Fresh material becomes the key's next version, which seals from now on. The record is owned by
- * the caller. */
+/* Appends a version with fresh material. The caller owns the record. */
 MUSTCHECK enum errc vault_add_version(struct keyring *keyring, const char *account,
-                                      Redoubt__Key *key, struct err *err);
+                                      Redoubt__Key *key, uint32_t number, struct err *err);
 /* NULL: the key has no version of this number. */
 const Redoubt__KeyVersion *vault_key_version(const Redoubt__Key *key, uint32_t number);
-/* Returns the version that encrypts. The key must have a version. A multi-Region key may have newer
- * versions that not all of its regions have stored yet. */
+/* Returns the version that encrypts. The key must have a version. A key that regions share may have
+ * newer versions that the other regions have not stored yet. */
 const Redoubt__KeyVersion *vault_sealing_version(const Redoubt__Key *key);
 
 /* What a value is bound to. */
@@ -71,6 +70,16 @@ MUSTCHECK enum errc vault_digest(struct keyring *keyring, const struct vault_pla
 MUSTCHECK enum errc vault_open(struct keyring *keyring, const struct view *view,
                                const struct vault_place *place, const Redoubt__Sealed *sealed,
                                struct secret *ret, struct err *err);
+/* These two functions copy a value between regions, and accept a failover group's key in any state.
+ * `arriving` is used if this region lacks the key, and may be NULL. The results and the errors are
+ * those of vault_seal and vault_open. */
+MUSTCHECK enum errc vault_seal_copy(struct keyring *keyring, const struct view *view,
+                                    const struct vault_place *place, const char *key_name,
+                                    const Redoubt__Key *arriving, const struct secret *value,
+                                    Redoubt__Sealed **ret);
+MUSTCHECK enum errc vault_open_copy(struct keyring *keyring, const struct view *view,
+                                    const struct vault_place *place, const Redoubt__Sealed *sealed,
+                                    struct secret *ret);
 /* One of the keys that it is sealed under is enabled: else it opens for nobody, and nothing is
  * wrong with it. */
 MUSTCHECK enum errc vault_has_key(const struct view *view, const char *account,

@@ -394,6 +394,7 @@ enum errc authorize_as_primary(struct op_context *context, const struct op *op, 
     struct op_context here = *context;
     enum errc rc = access_target_find(context, op, in, &question.target);
 
+    here.key_region = context->signed_region;
     here.signed_region = here.region;
     rc = rc == OK ? authorize_unless_denied(&here, &question) : rc;
     return rc == OK ? authorize_besides(&here, op, &question, authorize_unless_denied) : rc;

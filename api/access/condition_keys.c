@@ -9,7 +9,9 @@
 #include "model/partition.h"
 #include "model/policy_browse.h"
 #include "model/policy_pattern.h"
+#include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/kms_regions.h"
 #include "storage/vault.h"
 
@@ -211,6 +213,22 @@ static const char *referer(const struct subject *subject) {
     return origin != NULL ? header_beginning(subject, origin->referer) : NULL;
 }
 
+/* Returns the ARN that a failover group's key has in the client's signing region, or NULL. */
+static const char *owned_key_arn(struct op_context *context, const char *account,
+                                 const char *name) {
+    const char *region = context->key_region != NULL ? context->key_region : context->signed_region;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+
+    return view_groups(context->view, &groups) == OK &&
+                   view_owned_key(context->view, groups_find_keys(groups, account), name, &key) ==
+                       OK &&
+                   key != NULL
+               ? arena_printf(context->arena, "arn:%s:kms:%s:%s:key/%s",
+                              partition_of_region(region), region, account, key->id)
+               : NULL;
+}
+
 /* Of the key that the request names, if it names one. Which key another account's alias names is
  * not for the caller to find out. */
 static const char *wanted_key_arn(const struct subject *subject) {
@@ -226,6 +244,10 @@ static const char *wanted_key_arn(const struct subject *subject) {
     }
     if (vault_account_of(text, named) && strcmp(named, account) != 0) {
         return strstr(text, ":key/") != NULL ? text : NULL;
+    }
+    arn = owned_key_arn(context, account, text);
+    if (arn != NULL) {
+        return arn;
     }
     /* The primary of a failover group does not know the keys of the member that the caller has
      * addressed. It can only resolve an alias, to its own key. */

@@ -3,8 +3,10 @@
 #include "model/partition.h"
 #include "model/policy_evaluate.h"
 #include "model/secret_id.h"
+#include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_role.h"
+#include "storage/groups/owned_keys.h"
 
 #include <string.h>
 #include <strings.h>
@@ -62,6 +64,26 @@ static struct policy_request with_key(const struct policy_request *request, cons
         ret.n_keys += present == NULL ? 1 : 0;
     }
     return ret;
+}
+
+/* Returns `text` with the region `to` in place of `from`, if the text has that region. */
+static const char *moved(struct arena *arena, const char *text, const char *from, const char *to) {
+    const char *at = strstr(text, from);
+    const char *result =
+        at != NULL ? arena_printf(arena, "%.*s%s%s", (int)(at - text), text, to, at + strlen(from))
+                   : text;
+
+    return result != NULL ? result : text;
+}
+
+/* Returns `request` with another region in the value of a condition key, if it has that key. */
+static struct policy_request with_moved_key(const struct policy_request *request, const char *name,
+                                            const char *from, const char *to) {
+    const struct policy_key *key = policy_request_key(request, name, strlen(name));
+
+    return key != NULL && key->n == 1
+               ? with_key(request, name, moved(request->scratch, key->values[0], from, to))
+               : *request;
 }
 
 /* Returns `request` for the secret's ARN in `region`. The caller checks the arena. */
@@ -214,51 +236,98 @@ static bool may_deny(const struct access_policies *policies) {
            has_deny(policies->session, policies->n_session) || has_deny(&policies->resource, 1);
 }
 
-enum errc group_access_narrow(struct op_context *context, const struct op_target *target,
-                              const struct access_policies *policies,
-                              const struct policy_request *request,
-                              struct access_decision *decision) {
-    const char *resource = grouped_resource(context, target);
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+static const char *name_at(const Redoubt__GroupConfig *config, size_t i) {
+    return i < config->n_members ? config->members[i]->region
+                                 : config->kept_names[i - config->n_members];
+}
 
-    if (target->key == NULL && is_unknown_key(target->arn)) {
-        find_denial(policies, denies_some_key, request, decision);
-        return op_done(context);
-    }
-    if (resource == NULL || decision->answer == ACCESS_DENIED ||
-        decision->answer == ACCESS_NO_MEMORY || !may_deny(policies)) {
-        return OK;
-    }
-    const enum errc code = view_groups(context->view, &groups);
-    if (code != OK || groups == NULL) {
-        return code != OK ? err_default(context->err, code) : OK;
-    }
-    const char *account = owner_of(context, target);
-    const char *name =
-        target->secret != NULL
-            ? target->secret->name
-            : arena_strndup(context->arena, resource, strlen(resource) - strlen(UNKNOWN_SUFFIX));
-    const Redoubt__Group *group = name != NULL ? groups_find_secret(groups, account, name) : NULL;
-    if (group == NULL) {
-        return op_done(context);
-    }
-    struct policy_principal caller = *request->caller;
+/* The NotPrincipal of a Deny does not exempt a caller who has a permissions boundary. */
+static struct policy_request bounded_by(const struct access_policies *policies,
+                                        const struct policy_request *request,
+                                        struct policy_principal *room) {
     struct policy_request bounded = *request;
 
-    /* The NotPrincipal of a Deny does not exempt a caller who has a permissions boundary. */
-    caller.has_boundary = policies->boundary != NULL && caller.kind != PRINCIPAL_ACCOUNT;
-    bounded.caller = &caller;
+    *room = *request->caller;
+    room->has_boundary = policies->boundary != NULL && room->kind != PRINCIPAL_ACCOUNT;
+    bounded.caller = room;
+    return bounded;
+}
+
+/* Returns a request about a KMS key as it would be if it were signed for the region `to`. */
+static struct policy_request key_request_in(const struct policy_request *request, const char *from,
+                                            const char *to) {
+    struct policy_request ret = with_moved_key(request, "kms:ViaService", from, to);
+
+    ret = with_moved_key(&ret, "kms:EncryptionContext:SecretARN", from, to);
+    ret.resource = moved(request->scratch, request->resource, from, to);
+    return ret;
+}
+
+static enum errc narrow_to_key(struct op_context *context, const struct op_target *target,
+                               const struct access_policies *policies,
+                               const struct policy_request *request,
+                               struct access_decision *decision) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(context->view, &groups);
+    const Redoubt__Group *group = target->key != NULL
+                                      ? groups_find_owner(groups, target->key)
+                                      : groups_find_keys(groups, owner_of(context, target));
+    const char *from = context->key_region != NULL ? context->key_region : context->signed_region;
+    struct policy_principal caller;
+    const struct policy_request bounded = bounded_by(policies, request, &caller);
+
+    if (group == NULL) {
+        return code == OK ? OK : err_default(context->err, code);
+    }
+    struct in_member requests = {.unnamed = key_request_in(&bounded, from, "")};
+
+    for (size_t i = 0; i < group->config->n_members + group->config->n_kept_names; i++) {
+        requests.named = key_request_in(&bounded, from, name_at(group->config, i));
+        if (!context->arena->failed) {
+            find_denial(policies, denies_in_member, &requests, decision);
+        }
+    }
+    return op_done(context);
+}
+
+/* Sets *ret to true if the request's KmsKeyId is one of the group's keys. */
+static enum errc names_owned_key(struct op_context *context, const Redoubt__Group *group,
+                                 const struct policy_request *request, bool *ret) {
+    const struct policy_key *name = policy_request_key(request, KEY_ID_KEY, strlen(KEY_ID_KEY));
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    const enum errc code = name != NULL && name->n == 1
+                               ? view_owned_key(context->view, group, name->values[0], &key)
+                               : OK;
+
+    *ret = key != NULL;
+    return code == OK ? OK : err_default(context->err, code);
+}
+
+static enum errc narrow_in_group(struct op_context *context, const Redoubt__Group *group,
+                                 const char *resource, const struct access_policies *policies,
+                                 const struct policy_request *request,
+                                 struct access_decision *decision) {
+    const Redoubt__GroupConfig *config = group->config;
+    const char *from = context->key_region != NULL ? context->key_region : context->signed_region;
+    struct policy_principal caller;
+    const struct policy_request bounded = bounded_by(policies, request, &caller);
     struct in_member requests = {.unnamed = request_in(&bounded,
                                                        partition_of_region(context->signed_region),
-                                                       "", account, resource)};
-    const Redoubt__GroupConfig *config = group->config;
+                                                       "", config->account, resource)};
+    bool has_owned_key = false;
+    const enum errc code = names_owned_key(context, group, request, &has_owned_key);
 
+    if (has_owned_key) {
+        requests.unnamed = with_moved_key(&requests.unnamed, KEY_ARN_KEY, from, "");
+    }
     for (size_t i = 0; i < config->n_members + config->n_kept_names; i++) {
-        const char *region = i < config->n_members ? config->members[i]->region
-                                                   : config->kept_names[i - config->n_members];
+        const char *region = name_at(config, i);
 
         requests.named =
-            request_in(&bounded, partition_of_region(region), region, account, resource);
+            request_in(&bounded, partition_of_region(region), region, config->account, resource);
+        if (has_owned_key) {
+            requests.named = with_moved_key(&requests.named, KEY_ARN_KEY, from, region);
+        }
         if (!context->arena->failed) {
             find_denial(policies, denies_in_member, &requests, decision);
         }
@@ -270,11 +339,46 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
 
         find_denial(policies, denies_request, &there, decision);
     }
-    if (!is_signed_here(context) && names_key_by_alias(request)) {
+    if (!is_signed_here(context) && !has_owned_key && names_key_by_alias(request)) {
         find_denial(policies, denies_by_alias, &(struct by_alias){&bounded, context->signed_region},
                     decision);
     }
-    return op_done(context);
+    return code == OK ? op_done(context) : code;
+}
+
+enum errc group_access_narrow(struct op_context *context, const struct op_target *target,
+                              const struct access_policies *policies,
+                              const struct policy_request *request,
+                              struct access_decision *decision) {
+    const char *resource = grouped_resource(context, target);
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+
+    if (target->key == NULL && is_unknown_key(target->arn)) {
+        find_denial(policies, denies_some_key, request, decision);
+        return op_done(context);
+    }
+    const bool is_key = target->key != NULL ? target->key->group != NULL : target->is_group_key;
+
+    if ((resource == NULL && !is_key) || decision->answer == ACCESS_DENIED ||
+        decision->answer == ACCESS_NO_MEMORY || !may_deny(policies)) {
+        return OK;
+    }
+    if (is_key) {
+        return narrow_to_key(context, target, policies, request, decision);
+    }
+    const enum errc code = view_groups(context->view, &groups);
+    if (code != OK || groups == NULL) {
+        return code != OK ? err_default(context->err, code) : OK;
+    }
+    const char *account = owner_of(context, target);
+    const char *name =
+        target->secret != NULL
+            ? target->secret->name
+            : arena_strndup(context->arena, resource, strlen(resource) - strlen(UNKNOWN_SUFFIX));
+    const Redoubt__Group *group = name != NULL ? groups_find_secret(groups, account, name) : NULL;
+
+    return group != NULL ? narrow_in_group(context, group, resource, policies, request, decision)
+                         : op_done(context);
 }
 
 /* --- secrets that this region lacks --- */

@@ -16,7 +16,9 @@
  * signed ARN. A key's alias in a request for another member meets every Deny on a
  * secretsmanager:KmsKeyArn of that member. A write also meets the Denies on the primary's
  * aws:RequestedRegion. A key whose id is GROUP_UNKNOWN_KEY meets every Deny on a key of its region.
- */
+ *
+ * A key that a group owns meets the Denies that name it in any member: in Resource, or by
+ * kms:ViaService, the SecretARN of the encryption context or secretsmanager:KmsKeyArn. */
 MUSTCHECK enum errc group_access_narrow(struct op_context *context, const struct op_target *target,
                                         const struct access_policies *policies,
                                         const struct policy_request *request,

@@ -202,7 +202,15 @@ static enum errc check(struct op_context *context, const struct vault_place *pla
     key_name = vault_key_of(place->account, key_name, account);
     there.account = account;
     enum errc rc = kms_read_key(&there, key_name, &key);
+    struct vault_place signed_place = *place;
+    bool is_owned = false;
 
+    rc = rc == OK ? kms_is_owned(&there, key, &is_owned) : rc;
+    /* Every member decides about a group's key as the signing region would. */
+    if (is_owned) {
+        there.region = signed_place.region = context->signed_region;
+        place = &signed_place;
+    }
     for (size_t i = 0; rc == OK && !needs_no_asking(&there, key) && actions[i] != NULL; i++) {
         rc = check_action(&there, place, key, actions[i]);
     }

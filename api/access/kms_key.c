@@ -4,6 +4,9 @@
 #include "api/access/condition_keys.h"
 #include "api/access/key_grants.h"
 #include "model/partition.h"
+#include "state/commands/state.h"
+#include "storage/groups/group_role.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/kms.h"
 #include "storage/kms_regions.h"
 #include "storage/vault.h"
@@ -13,15 +16,21 @@
 
 /* --- Names ---------------------------------------------------------------------------------- */
 
+const char *kms_region(const struct op_context *context) {
+    return context->op != NULL && context->op->service == AWS_KMS ? context->signed_region
+                                                                  : context->region;
+}
+
 const char *kms_key_arn(struct op_context *context, const char *key_id) {
     return arena_printf(context->arena, "arn:%s:kms:%s:%s:key/%s",
-                        partition_of_region(context->region), context->region, context->account,
-                        key_id);
+                        partition_of_region(kms_region(context)), kms_region(context),
+                        context->account, key_id);
 }
 
 const char *kms_alias_arn(struct op_context *context, const char *alias) {
-    return arena_printf(context->arena, "arn:%s:kms:%s:%s:%s", partition_of_region(context->region),
-                        context->region, context->account, alias);
+    return arena_printf(context->arena, "arn:%s:kms:%s:%s:%s",
+                        partition_of_region(kms_region(context)), kms_region(context),
+                        context->account, alias);
 }
 
 enum errc kms_refuse(struct op_context *context, enum errc code, const Redoubt__Key *key,
@@ -53,6 +62,29 @@ static bool take_field(const char **text, char *out, size_t size) {
     return true;
 }
 
+enum errc kms_is_owned(struct op_context *context, const Redoubt__Key *key, bool *ret) {
+    const enum errc code = view_key_is_owned(context->view, key, ret);
+
+    return code == OK ? OK : err_default(context->err, code);
+}
+
+/* Sets *ret to true if `resource` names a key of a group that has the name `region`. */
+static enum errc is_known_in(struct op_context *context, const char *account, const char *resource,
+                             const char *region, bool *ret) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    enum errc code = view_groups(context->view, &groups);
+    const Redoubt__Group *group = groups_find_keys(groups, account);
+
+    if (code == OK && group != NULL && group_has_name(group->config, region)) {
+        code = view_owned_key(context->view, group,
+                              begins_with(resource, "key/") ? resource + strlen("key/") : resource,
+                              &key);
+    }
+    *ret = key != NULL;
+    return code == OK ? OK : err_default(context->err, code);
+}
+
 /* *ret: what stands behind the account in arn:PARTITION:kms:REGION:ACCOUNT:..., borrowed. */
 static enum errc resource_of_arn(struct op_context *context, const char *arn, const char **ret) {
     char field[32];
@@ -66,8 +98,12 @@ static enum errc resource_of_arn(struct op_context *context, const char *arn, co
         !(begins_with(at, "key/") || begins_with(at, "alias/"))) {
         return err_set(context->err, ERR_KMS_NOT_FOUND, "Invalid arn %s", arn);
     }
-    if (strcmp(region, context->region) != 0) {
-        return err_set(context->err, ERR_KMS_NOT_FOUND, "Invalid arn %s", region);
+    bool is_known = strcmp(region, kms_region(context)) == 0;
+    const enum errc code = is_known ? OK : is_known_in(context, account, at, region, &is_known);
+
+    if (code != OK || !is_known) {
+        return code != OK ? code
+                          : err_set(context->err, ERR_KMS_NOT_FOUND, "Invalid arn %s", region);
     }
     if (strcmp(account, context->account) != 0) {
         return not_allowed_there(context);
@@ -89,10 +125,19 @@ static bool is_key_id(const char *text) {
     return true;
 }
 
+enum errc kms_is_visible(struct op_context *context, const char *account, const char *key_id,
+                         bool *ret) {
+    *ret = strcmp(kms_region(context), context->region) == 0;
+    return *ret ? OK : is_known_in(context, account, key_id, kms_region(context), ret);
+}
+
 enum errc kms_read_key(struct op_context *context, const char *key_id, Redoubt__Key **ret) {
     Redoubt__Key *key = NULL;
-    enum errc code = view_key(context->view, context->account, key_id, &key);
+    bool is_visible = false;
+    enum errc code = kms_is_visible(context, context->account, key_id, &is_visible);
 
+    code =
+        code == OK && is_visible ? view_key(context->view, context->account, key_id, &key) : code;
     if (code != OK) {
         return err_default(context->err, code);
     }
@@ -114,20 +159,24 @@ static enum errc find_id(struct op_context *context, const char *key_id, Redoubt
         return code;
     }
     return err_set(context->err, ERR_KMS_NOT_FOUND, "Key 'arn:%s:kms:%s:%s:key/%s' does not exist",
-                   partition_of_region(context->region), context->region, context->account, key_id);
+                   partition_of_region(kms_region(context)), kms_region(context), context->account,
+                   key_id);
 }
 
 static enum errc find_alias(struct op_context *context, const char *alias, Redoubt__Key **ret) {
     char *key_id = NULL;
-    enum errc code = view_alias(context->view, context->account, alias, &key_id);
+    bool is_visible = false;
+    enum errc code = kms_is_visible(context, context->account, alias, &is_visible);
 
+    code = code == OK && is_visible ? view_alias(context->view, context->account, alias, &key_id)
+                                    : code;
     if (code != OK) {
         return err_default(context->err, code);
     }
     if (key_id == NULL) {
         return err_set(context->err, ERR_KMS_NOT_FOUND, "Alias arn:%s:kms:%s:%s:%s is not found.",
-                       partition_of_region(context->region), context->region, context->account,
-                       alias);
+                       partition_of_region(kms_region(context)), kms_region(context),
+                       context->account, alias);
     }
     if (!arena_at_end(context->arena, free, key_id)) {
         return op_no_memory(context);
@@ -243,7 +292,7 @@ static const char *default_policy(struct op_context *context) {
                         "    \"Resource\" : \"*\"\n"
                         "  } ]\n"
                         "}",
-                        partition_of_region(context->region), context->account);
+                        partition_of_region(kms_region(context)), context->account);
 }
 
 /* The service's own key: its account uses it by way of the service, and may look at it. */
@@ -260,8 +309,8 @@ static const char *own_policy(struct op_context *context) {
                         "\"Allow direct access to key metadata to the account\",\"Effect\":"
                         "\"Allow\",\"Principal\":{\"AWS\":\"arn:%s:iam::%s:root\"},\"Action\":"
                         "[\"kms:Describe*\",\"kms:Get*\",\"kms:List*\"],\"Resource\":\"*\"}]}",
-                        context->account, context->region, partition_of_region(context->region),
-                        context->account);
+                        context->account, kms_region(context),
+                        partition_of_region(kms_region(context)), context->account);
 }
 
 const char *kms_policy(struct op_context *context, const Redoubt__Key *key) {

@@ -15,6 +15,14 @@ MUSTCHECK enum errc kms_find_key(struct op_context *context, const void *in, Red
 /* Finds a key by its id, its ARN or, unless `flags` has F_NO_ALIAS, an alias. */
 MUSTCHECK enum errc kms_find_named(struct op_context *context, const char *text, unsigned flags,
                                    Redoubt__Key **ret);
+/* Returns the region in the ARNs of keys. A member of a failover group answers a KMS call as the
+ * signing region would. */
+const char *kms_region(const struct op_context *context);
+/* Sets *ret to false for a regional key or alias if this region answers for another member. */
+MUSTCHECK enum errc kms_is_visible(struct op_context *context, const char *account,
+                                   const char *key_id, bool *ret);
+/* Sets *ret to true if a failover group owns the key, which may be NULL. */
+MUSTCHECK enum errc kms_is_owned(struct op_context *context, const Redoubt__Key *key, bool *ret);
 /* Reads a key of context->account by its id. *ret is NULL if the key does not exist. */
 MUSTCHECK enum errc kms_read_key(struct op_context *context, const char *key_id,
                                  Redoubt__Key **ret);

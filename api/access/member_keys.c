@@ -1,10 +1,13 @@
 #include "api/access/member_keys.h"
 
 #include "api/access/key_questions.h"
+#include "state/commands/secret_ops.h"
 #include "storage/groups/group_key_hints.h"
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_quorum.h"
+#include "storage/key_copies.h"
 #include "storage/kms_regions.h"
+#include "storage/vault.h"
 
 #include <string.h>
 
@@ -34,7 +37,21 @@ static enum errc find_hints(struct check *check) {
     return code == OK ? OK : err_default(context->err, code);
 }
 
-/* Sets *ret to false only if the member says that it has no key of that name. */
+/* Leaves *ret as it is unless this region has a copy of the member's keys. */
+static enum errc look_in_copies(const struct check *check, const char *region, const char *key,
+                                bool *ret) {
+    AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;
+    char owner[LIMIT_ACCOUNT + 1];
+    const enum errc code = view_key_copies(check->context->view, region, &copies);
+
+    if (copies != NULL && !copies->is_too_large && kms_key_or_default(key) != NULL) {
+        *ret = key_copies_find(copies, vault_account_of(key, owner) ? owner : check->ref->account,
+                               group_key_short(key)) != NULL;
+    }
+    return code == OK ? OK : err_default(check->context->err, code);
+}
+
+/* Sets *ret to false only if the member says, or has last said, that it has no key of that name. */
 static enum errc may_have(const struct check *check, const char *region, const char *key,
                           bool *ret) {
     const Redoubt__KeyQuestion question = {.purpose = REDOUBT__KEY_PURPOSE__KEY_TO_SEAL,
@@ -46,7 +63,7 @@ static enum errc may_have(const struct check *check, const char *region, const c
     const enum errc code = key_questions_ask(check->context, region, &question, &answer);
 
     *ret = answer != KEY_UNKNOWN;
-    return code;
+    return code == OK && answer == KEY_SILENT ? look_in_copies(check, region, key, ret) : code;
 }
 
 /* Sets `*ret` to true if the member `region` may have a KMS key for the secret. It asks for the
@@ -100,10 +117,11 @@ enum errc member_keys_check(struct op_context *context, const Redoubt__SecretRef
     if (code != OK || n_able >= group_majority(config)) {
         return code;
     }
-    return err_set(context->err, ERR_INVALID_PARAMETER,
-                   "Nothing was written, because no majority of failover group %s could store the "
-                   "secret. KMS key %.200s has no counterpart in region %s. Use a multi-Region key "
-                   "or an alias that exists in every member region, or map the key with redoubt "
-                   "failover-group update --map-key.",
-                   config->name, grouped->key->name, unable);
+    return err_set(
+        context->err, ERR_INVALID_PARAMETER,
+        "Nothing was written, because no majority of failover group %s could store the "
+        "secret. KMS key %.200s has no counterpart in region %s. Use a multi-Region key "
+        "or an alias that exists in every member region, or add the key to the group with "
+        "redoubt failover-group update --add-key, or map it with --map-key.",
+        config->name, grouped->key->name, unable);
 }

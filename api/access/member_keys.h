@@ -9,8 +9,9 @@
 #include "storage/groups/groups.h"
 
 /* `grouped` is the secret's state after the write. The function asks the other members about their
- * keys (api/access/key_questions.h). A member that does not answer is assumed to have a key, so
- * that writes go on while it is down. Returns OK for a group that needs no majority. */
+ * keys (api/access/key_questions.h). If a member does not answer, this region's copy of its keys
+ * decides. Without such a copy the member is assumed to have a key. Returns OK for a group that
+ * needs no majority. */
 MUSTCHECK enum errc member_keys_check(struct op_context *context, const Redoubt__SecretRef *ref,
                                       const Redoubt__GroupConfig *config,
                                       const Redoubt__Grouped *grouped);

@@ -243,7 +243,9 @@ enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt_
     const char *key = NULL;
     bool has_key = false;
 
-    if (strcmp(region, context->region) == 0) {
+    if (strcmp(region, context->region) == 0 ||
+        (group_key_is_shared(secret->group, region) &&
+         group_key_is_shared(secret->group, context->region))) {
         return OK;
     }
     enum errc code = find_signed_key(context, secret, &has_key, &key);

@@ -2,6 +2,7 @@
 
 #include "state/commands/state.h"
 #include "storage/groups/group_role.h"
+#include "storage/groups/owned_keys.h"
 
 #include <string.h>
 
@@ -140,7 +141,8 @@ static bool is_watched(const struct watch_scan *scan, const char *name) {
             return true;
         }
     }
-    return scan->secrets == NULL && strncmp(name, scan->prefix, strlen(scan->prefix)) == 0;
+    return scan->secrets == NULL && !name_is_of_key_item(name) &&
+           strncmp(name, scan->prefix, strlen(scan->prefix)) == 0;
 }
 
 static enum errc visit_row(const struct log_walk *walk, uint64_t stamp, const char *name) {

@@ -207,18 +207,19 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     create->has_now_ms = true;
     create->now_ms = context->now_ms;
     code = op_propose(context, COMMAND_GRANT_CREATE, &create->base, ret);
-    ret->made = key->id;
+    ret->made = key;
     return code;
 }
 
 static enum errc reply(struct op_context *context, const void *in, const Redoubt__Result *result,
                        void *out_any) {
     struct out *out = out_any;
+    const Redoubt__Key *key = context->made;
     struct grant_place place;
 
     (void)snprintf(place.account, sizeof(place.account), "%s", context->account);
-    (void)snprintf(place.key_id, sizeof(place.key_id), "%s", (const char *)context->made);
+    (void)snprintf(place.key_id, sizeof(place.key_id), "%s", key->id);
     (void)snprintf(place.grant_id, sizeof(place.grant_id), "%s", result->name);
     out->id = arena_strdup(context->arena, result->name);
-    return kms_grant_token(context, &place, &out->token);
+    return kms_grant_token(context, key, &place, &out->token);
 }

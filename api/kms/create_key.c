@@ -1,6 +1,8 @@
 /* CreateKey: a key of the customer's own. Symmetric ones that seal and open, with material of this
  * server: other kinds are refused. */
 #include "api/kms/op_kms_regions.h"
+#include "storage/groups/group_role.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/vault.h"
 
 #include <string.h>
@@ -75,6 +77,31 @@ static enum errc check_kind(struct op_context *context, const struct in *in) {
     return OK;
 }
 
+/* Gives a new single-Region key to the account's failover group, if that group takes keys. */
+static enum errc choose_owner(struct op_context *context, Redoubt__Key *key) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(context->view, &groups);
+    const Redoubt__Group *group = groups_find_keys(groups, context->account);
+
+    if (code != OK) {
+        return err_default(context->err, code);
+    }
+    if (group == NULL || !group->config->takes_keys) {
+        /* The group has changed since the request was routed. */
+        return strcmp(kms_region(context), context->region) == 0
+                   ? OK
+                   : err_default(context->err, ERR_NOT_PRIMARY);
+    }
+    key->group = arena_alloc(context->arena, sizeof(*key->group));
+    if (key->group == NULL) {
+        return op_no_memory(context);
+    }
+    redoubt__key_group__init(key->group);
+    FIELD_SET(key->group, id, group->id);
+    key->group->home = op_lend(context->region);
+    return OK;
+}
+
 static enum errc new_single_region_key(struct op_context *context, Redoubt__Key **ret) {
     const enum errc code =
         vault_new_key(context->keyring, context->world, context->account, ret, context->err);
@@ -117,7 +144,8 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     key.is_customers = true;
     key.description = op_lend(in->description);
     key.policy = op_lend(in->policy);
-    code = kms_set_tags(context, &in->tags, &key);
+    code = in->multi_region.value ? OK : choose_owner(context, &key);
+    code = code == OK ? kms_set_tags(context, &in->tags, &key) : code;
     if (code == OK && in->policy != NULL) {
         code = kms_check_policy(context, &key, in->policy, in->bypass.value);
     }

@@ -43,6 +43,9 @@ static bool add_alias(void *arg, const char *alias, const char *key_id) {
     if (walk->key_id != NULL && strcmp(walk->key_id, key_id) != 0) {
         return true;
     }
+    if (kms_page_skips(&walk->page, context->account, key_id)) {
+        return walk->page.code == OK;
+    }
     entry = kms_page_add(&walk->page);
     if (entry == NULL) {
         return false;

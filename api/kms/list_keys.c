@@ -29,6 +29,10 @@ const struct op op_kms_list_keys = {
 
 static bool add_key(void *arg, const char *account, const Redoubt__Key *key) {
     struct kms_page *page = arg;
+
+    if (kms_page_skips(page, account, key->id)) {
+        return page->code == OK;
+    }
     struct part *entry = kms_page_add(page);
 
     if (entry == NULL) {

@@ -71,7 +71,8 @@ static bool look_at(void *arg, const struct grant_place *place) {
         return false;
     }
     walk->code = view_grant(context->view, place->account, place->key_id, place->grant_id, &grant);
-    if (walk->code == OK && grant != NULL && is_meant(walk, grant)) {
+    if (walk->code == OK && grant != NULL && is_meant(walk, grant) &&
+        !kms_page_skips(&walk->page, place->account, place->key_id)) {
         goes_on = show(walk, place, grant);
     }
     redoubt__grant__free_unpacked(grant, NULL);

@@ -1,8 +1,8 @@
 #include "api/kms/op_kms.h"
 
 #include "api/access/authorize.h"
+#include "api/access/page_token.h"
 #include "api/kms/op_kms_grants.h"
-#include "api/operations/next_token.h"
 #include "model/partition.h"
 #include "model/tags.h"
 #include "storage/kms.h"
@@ -15,11 +15,17 @@
 
 /* An alias has no policy: the caller's own have to allow it. */
 static enum errc authorize_alias(struct op_context *context, const void *in, const char *alias) {
-    const struct access_question question = {.action = context->op->iam_action,
-                                             .target = {.arn = kms_alias_arn(context, alias)},
-                                             .shape = context->op->in,
-                                             .in = in};
+    struct access_question question = {.action = context->op->iam_action,
+                                       .target = {.arn = kms_alias_arn(context, alias)},
+                                       .shape = context->op->in,
+                                       .in = in};
+    Redoubt__Key *key = NULL;
 
+    /* The operation itself reports a missing key. */
+    if (kms_find_key(context, in, &key) == OK) {
+        question.target.is_group_key = key->group != NULL && !key->group->is_released;
+    }
+    context->err->code = OK;
     return question.target.arn != NULL ? authorize(context, &question) : op_no_memory(context);
 }
 
@@ -34,8 +40,8 @@ enum errc kms_check_alias(struct op_context *context, const void *in, const char
                        "User: %s is not authorized to perform: %s on resource: "
                        "arn:%s:kms:%s:%s:%s: aliases that begin with alias/aws/ are reserved",
                        context->caller->arn, context->op->iam_action,
-                       partition_of_region(context->region), context->region, context->account,
-                       alias);
+                       partition_of_region(kms_region(context)), kms_region(context),
+                       context->account, alias);
     }
     if (alias[strlen("alias/")] == '\0' || strchr(alias, ':') != NULL) {
         return err_set(context->err, ERR_VALIDATION, "%s contains invalid characters for an alias",
@@ -54,8 +60,8 @@ enum errc kms_check_customers(struct op_context *context, const Redoubt__Key *ke
                    "User: %s is not authorized to perform: %s on resource: "
                    "arn:%s:kms:%s:%s:key/%s because no resource-based policy allows the %s action",
                    context->caller->arn, context->op->iam_action,
-                   partition_of_region(context->region), context->region, context->account, key->id,
-                   context->op->iam_action);
+                   partition_of_region(kms_region(context)), kms_region(context), context->account,
+                   key->id, context->op->iam_action);
 }
 
 enum errc kms_check_changeable(struct op_context *context, const Redoubt__Key *key) {
@@ -200,7 +206,7 @@ static struct kms_related_key related_key(struct op_context *context, const Redo
                                           const char *region) {
     struct op_context there = *context;
 
-    there.region = arena_strdup(context->arena, region);
+    there.region = there.signed_region = arena_strdup(context->arena, region);
     return (struct kms_related_key){
         .arn = there.region != NULL ? kms_key_arn(&there, key->id) : NULL, .region = there.region};
 }
@@ -315,19 +321,8 @@ enum errc kms_set_tags(struct op_context *context, const struct shape_list *tags
 
 /* --- Pages of lists ------------------------------------------------------------------------- */
 
-static struct next_token_scope scope_of(const struct op_context *context,
-                                        const struct kms_page *page) {
-    return (struct next_token_scope){
-        .operation = context->op->iam_action, /* with its service */
-        .account = context->account,
-        .region = context->region,
-        .query = page->about,
-    };
-}
-
 enum errc kms_page_open(struct op_context *context, const char *about, struct opt_int limit,
                         size_t usual, const char *marker, size_t size, struct kms_page *ret) {
-    struct next_token_scope scope;
     enum errc code = OK;
 
     *ret = (struct kms_page){.context = context,
@@ -336,8 +331,7 @@ enum errc kms_page_open(struct op_context *context, const char *about, struct op
                              .size = size,
                              .name = ""};
     if (marker != NULL) {
-        scope = scope_of(context, ret);
-        code = next_token_open(context->keyring, &scope, marker, &ret->from, context->err);
+        code = page_token_open(context, context->op->iam_action, about, marker, &ret->from);
     }
     if (code != OK) {
         return code == ERR_INVALID_NEXT_TOKEN ? err_default(context->err, ERR_KMS_INVALID_MARKER)
@@ -346,6 +340,14 @@ enum errc kms_page_open(struct op_context *context, const char *about, struct op
     ret->entries.present = true;
     ret->entries.items = arena_alloc(context->arena, ret->max * size);
     return ret->entries.items != NULL ? OK : op_no_memory(context);
+}
+
+bool kms_page_skips(struct kms_page *page, const char *account, const char *key_id) {
+    bool is_visible = false;
+
+    page->code =
+        page->code == OK ? kms_is_visible(page->context, account, key_id, &is_visible) : page->code;
+    return !is_visible;
 }
 
 void *kms_page_add(struct kms_page *page) {
@@ -359,25 +361,17 @@ void *kms_page_add(struct kms_page *page) {
 enum errc kms_page_close(const struct kms_page *page, struct shape_list *ret,
                          const char **ret_marker, struct opt_bool *ret_truncated) {
     struct op_context *context = page->context;
-    const struct next_token_scope scope = scope_of(context, page);
     struct list_position position = {.is_set = true};
-    char text[NEXT_TOKEN_TEXT];
-    enum errc code;
 
     *ret = page->entries;
     *ret_truncated = (struct opt_bool){.present = true, .value = page->has_more};
-    if (context->arena->failed) {
-        return op_no_memory(context);
+    if (page->code != OK || context->arena->failed) {
+        return page->code != OK ? page->code : op_no_memory(context);
     }
     if (!page->has_more) {
         return OK;
     }
     position.seq = page->name[0] == '\0' ? page->from.seq + page->entries.n : 0;
     (void)snprintf(position.name, sizeof(position.name), "%s", page->name);
-    code = next_token_seal(context->keyring, &scope, &position, text, context->err);
-    if (code != OK) {
-        return code;
-    }
-    *ret_marker = arena_strdup(context->arena, text);
-    return *ret_marker != NULL ? OK : op_no_memory(context);
+    return page_token_seal(context, context->op->iam_action, page->about, &position, ret_marker);
 }

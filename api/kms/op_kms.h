@@ -81,11 +81,15 @@ struct kms_page {
     struct shape_list entries;
     const char *name; /* of the last entry, in a list that is in order of names; else "" */
     bool has_more;
+    enum errc code; /* the first error in kms_page_skips */
 };
 /* An empty one. ERR_KMS_INVALID_MARKER. */
 MUSTCHECK enum errc kms_page_open(struct op_context *context, const char *about,
                                   struct opt_int limit, size_t usual, const char *marker,
                                   size_t size, struct kms_page *ret);
+/* Returns true if the list leaves out this key, because it is regional and this region answers for
+ * another member. kms_page_close returns the error of a failed check. */
+bool kms_page_skips(struct kms_page *page, const char *account, const char *key_id);
 /* Its next entry, to be filled; NULL: it is full, and another one follows. */
 void *kms_page_add(struct kms_page *page);
 /* What the reply tells of it: the entries, and where the list goes on, if it does. */

@@ -2,8 +2,12 @@
 
 #include "api/access/principals.h"
 #include "api/operations/next_token.h"
+#include "base/bytes.h"
+#include "crypto/digest.h"
 #include "model/partition.h"
 #include "model/policy_principal.h"
+#include "state/commands/state.h"
+#include "storage/kms.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -91,8 +95,71 @@ static struct next_token_scope token_scope(const struct op_context *context) {
         .operation = "kms:CreateGrant", .account = "", .region = context->region, .query = ""};
 }
 
-enum errc kms_grant_token(struct op_context *context, const struct grant_place *place,
-                          const char **ret) {
+/* The token for a failover group's key is "TAG.NONCE.PLACE". The key itself authenticates the text
+ * after the tag, so every member accepts the token. No other token has a dot. */
+enum {
+    TOKEN_NONCE = 8,
+    TOKEN_TEXT = 2 * KEYRING_TAG + 1,
+    TOKEN_PLACE = TOKEN_TEXT + 2 * TOKEN_NONCE + 1
+};
+
+bool kms_shared_token_place(const char *token, struct grant_place *ret) {
+    return strlen(token) > TOKEN_PLACE && token[TOKEN_TEXT - 1] == '.' &&
+           kms_read_place(token + TOKEN_PLACE, ret);
+}
+
+static enum errc tag_token(struct op_context *context, const char *account, const Redoubt__Key *key,
+                           const char *text, char out[TOKEN_TEXT]) {
+    const struct keyring_binding binding = kms_binding(account, key, key->versions[0]);
+    const char *labelled = arena_printf(context->arena, "grant token %s", text);
+    uint8_t tag[KEYRING_TAG];
+    const enum errc code = labelled != NULL
+                               ? keyring_key_tag(context->keyring, &binding, labelled, tag)
+                               : ERR_NO_MEMORY;
+
+    if (code != OK) {
+        return err_default(context->err, code);
+    }
+    hex_encode(tag, sizeof(tag), out);
+    return OK;
+}
+
+static enum errc issue_shared_token(struct op_context *context, const Redoubt__Key *key,
+                                    const char *place, const char **ret) {
+    uint8_t nonce[TOKEN_NONCE];
+    char digits[2 * TOKEN_NONCE + 1];
+    char tag[TOKEN_TEXT];
+
+    world_random(context->world, nonce, sizeof(nonce));
+    hex_encode(nonce, sizeof(nonce), digits);
+    const char *text = arena_printf(context->arena, "%s.%s", digits, place);
+    const enum errc code =
+        text != NULL ? tag_token(context, context->account, key, text, tag) : op_no_memory(context);
+
+    if (code != OK) {
+        return code;
+    }
+    *ret = arena_printf(context->arena, "%s.%s", tag, text);
+    return op_done(context);
+}
+
+static enum errc check_shared_token(struct op_context *context, const char *token,
+                                    const struct grant_place *place) {
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    char tag[TOKEN_TEXT];
+    enum errc code = view_key(context->view, place->account, place->key_id, &key);
+
+    if (code != OK || key == NULL || key->group == NULL) {
+        return err_default(context->err, code != OK ? code : ERR_KMS_INVALID_GRANT_TOKEN);
+    }
+    code = tag_token(context, place->account, key, token + TOKEN_TEXT, tag);
+    return code != OK || digest_equal(tag, token, TOKEN_TEXT - 1)
+               ? code
+               : err_default(context->err, ERR_KMS_INVALID_GRANT_TOKEN);
+}
+
+enum errc kms_grant_token(struct op_context *context, const Redoubt__Key *key,
+                          const struct grant_place *place, const char **ret) {
     const struct next_token_scope scope = token_scope(context);
     struct list_position position = {.is_set = true};
     const char *name = kms_write_place(context, place);
@@ -101,6 +168,9 @@ enum errc kms_grant_token(struct op_context *context, const struct grant_place *
 
     if (name == NULL) {
         return op_no_memory(context);
+    }
+    if (key->group != NULL) {
+        return issue_shared_token(context, key, name, ret);
     }
     world_random(context->world, &position.seq, sizeof(position.seq)); /* makes each token unique */
     (void)snprintf(position.name, sizeof(position.name), "%s", name);
@@ -116,6 +186,10 @@ enum errc kms_read_grant_token(struct op_context *context, const char *token,
                                struct grant_place *ret) {
     const struct next_token_scope scope = token_scope(context);
     struct list_position position;
+
+    if (kms_shared_token_place(token, ret)) {
+        return check_shared_token(context, token, ret);
+    }
     enum errc code = next_token_open(context->keyring, &scope, token, &position, context->err);
 
     if (code != OK) {

@@ -46,12 +46,16 @@ extern const struct str_rule kms_principal_rule;
 MUSTCHECK enum errc kms_find_principal(struct op_context *context, const char *arn,
                                        struct policy_principal *ret, const char **ret_id);
 
-MUSTCHECK enum errc kms_grant_token(struct op_context *context, const struct grant_place *place,
-                                    const char **ret);
+MUSTCHECK enum errc kms_grant_token(struct op_context *context, const Redoubt__Key *key,
+                                    const struct grant_place *place, const char **ret);
 /* Decodes a grant token, without checking that the grant still exists. Fails with
- * ERR_KMS_INVALID_GRANT_TOKEN unless this region issued the token. */
+ * ERR_KMS_INVALID_GRANT_TOKEN unless this region, or the failover group that owns the key, has
+ * issued the token. */
 MUSTCHECK enum errc kms_read_grant_token(struct op_context *context, const char *token,
                                          struct grant_place *ret);
+/* Reads which grant the token of a failover group's key claims to be for, and verifies nothing.
+ * Returns false for any other token. */
+MUSTCHECK bool kms_shared_token_place(const char *token, struct grant_place *ret);
 MUSTCHECK enum errc kms_check_grant_tokens(struct op_context *context,
                                            const struct str_list *tokens);
 

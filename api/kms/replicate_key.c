@@ -144,7 +144,7 @@ static enum errc finish(struct op_context *context, const struct in *in, Redoubt
                                   .multi_region = key->multi_region};
 
     context->err->code = OK;
-    there.region = in->region;
+    there.region = there.signed_region = in->region;
     *out = (struct out){.metadata = kms_metadata(&there, &replica),
                         .policy = kms_policy(&there, &replica),
                         .tags = in->tags};

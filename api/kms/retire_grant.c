@@ -106,6 +106,7 @@ static enum errc target(struct op_context *context, const void *in_any, struct o
         return op_done(context);
     }
     ret->arn = kms_key_arn(&found.there, found.key->id);
+    ret->is_group_key = found.key->group != NULL && !found.key->group->is_released;
     ret->tags = found.key->tags;
     ret->n_tags = found.key->n_tags;
     ret->policy = key_grant_policy(context->arena, principal, "kms:RetireGrant");

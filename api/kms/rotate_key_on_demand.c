@@ -1,5 +1,6 @@
 /* RotateKeyOnDemand: the key gets new material now. Its schedule, if it has one, stays. A
- * multi-Region key encrypts with the new material only when all related keys have it. */
+ * multi-Region key encrypts with the new material only when all related keys have it, and a
+ * failover group's key when a majority has it. */
 #include "api/kms/op_kms_regions.h"
 #include "model/partition.h"
 #include "storage/kms.h"
@@ -35,20 +36,27 @@ static enum errc check_count(struct op_context *context, const Redoubt__Key *key
     return err_set(context->err, ERR_KMS_LIMIT_EXCEEDED,
                    "The on-demand rotations limit has been reached for the given keyId. No more "
                    "on-demand rotations can be performed for this key: arn:%s:kms:%s:%s:key/%s",
-                   partition_of_region(context->region), context->region, context->account,
+                   partition_of_region(kms_region(context)), kms_region(context), context->account,
                    key->id);
 }
 
-static enum errc begin_in_all_regions(struct op_context *context, Redoubt__Key *key) {
+static enum errc rotate(struct op_context *context, Redoubt__Key *key) {
     const struct kms_site site = kms_site_of(context);
 
     if (kms_pending_version(key) != NULL) {
-        return kms_refuse(context, ERR_KMS_CONFLICT, key,
-                          "is being rotated. Try again when all regions of its replica keys have "
-                          "stored the new material.");
+        return kms_refuse(
+            context, ERR_KMS_CONFLICT, key,
+            key->group != NULL
+                ? "is being rotated. Try again when the members of its failover group have stored "
+                  "the new material."
+                : "is being rotated. Try again when all regions of its replica keys have "
+                  "stored the new material.");
     }
-    context->skips_event = true;
-    return kms_regions_begin_rotation(&site, key, context->caller->arn);
+    context->skips_event = key->multi_region != NULL || key->group != NULL;
+    return key->multi_region != NULL
+               ? kms_regions_begin_rotation(&site, key, context->caller->arn)
+               : kms_rotate(context->keyring, context->world, context->account, key,
+                            context->now_ms, true, context->err);
 }
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
@@ -59,9 +67,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         code = check_count(context, key);
     }
     if (code == OK) {
-        code = key->multi_region != NULL ? begin_in_all_regions(context, key)
-                                         : kms_rotate(context->keyring, context->account, key,
-                                                      context->now_ms, true, context->err);
+        code = rotate(context, key);
     }
     return code == OK ? kms_put(context, key, false, ret) : code;
 }

@@ -16,6 +16,22 @@ const struct op op_kms_update_alias = {
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_LIMIT_EXCEEDED, ERR_KMS_INVALID_STATE),
 };
 
+static enum errc check_owners(struct op_context *context, const struct in *in,
+                              const Redoubt__Key *former) {
+    Redoubt__Key *key = NULL;
+    bool was_owned = false, is_owned = false;
+    enum errc code = kms_find_key(context, in, &key);
+
+    code = code == OK ? kms_is_owned(context, former, &was_owned) : code;
+    code = code == OK ? kms_is_owned(context, key, &is_owned) : code;
+    return code != OK || was_owned == is_owned
+               ? code
+               : err_set(context->err, ERR_VALIDATION,
+                         "The alias %s cannot move between a regional key and a key of a failover "
+                         "group. Delete the alias, and create it again for the new key.",
+                         in->alias);
+}
+
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
     Redoubt__Key *former = NULL;
     enum errc code = kms_check_alias(context, in, in->alias);
@@ -26,5 +42,6 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (code == OK) {
         code = kms_find_named(context, in->alias, F_NONE, &former);
     }
+    code = code == OK ? check_owners(context, in, former) : code;
     return code == OK ? kms_put_alias(context, in, in->alias, false, ret) : code;
 }

@@ -92,6 +92,9 @@ struct op_context {
     /* The member of a failover group that the client signed the request for, on whose behalf this
      * region answers. It equals `region` for every other request. */
     const char *signed_region;
+    /* The client's signing region while the primary checks a write as if it were signed for the
+     * primary, and otherwise NULL. The ARNs of the group's keys keep that region. */
+    const char *key_region;
     struct peer_regions *regions;
     const struct test_holds *holds;  /* NULL except in a node of `redoubt dev --test` */
     const struct view *view;         /* NULL while a WRITE builds its reply */
@@ -199,6 +202,7 @@ struct op_target {
     const Redoubt__Secret *secret; /* NULL unless the resource is an existing secret */
     const Redoubt__Key *key;       /* NULL unless the resource is an existing KMS key */
     bool is_elsewhere;             /* `key` is another region's, so local aliases do not apply */
+    bool is_group_key; /* `key` is NULL, but `arn` names a key or an alias of a failover group */
 };
 
 /* An additional action that the caller needs if the request has a certain member. */

@@ -2,6 +2,7 @@
 
 #include "api/service_event.h"
 #include "base/metrics.h"
+#include "cluster/scheduler/scheduler.h"
 #include "model/partition.h"
 #include "storage/groups/groups.h"
 #include "storage/vault.h"
@@ -74,6 +75,33 @@ static const char *requested_by(const struct key_change *change) {
     return NULL;
 }
 
+/* The event borrows `arn`, which this function fills. */
+static struct service_event event_about(const struct service *service, const char *account,
+                                        const char *key_id, char arn[LIMIT_SECRET_ID + 1]) {
+    (void)snprintf(arn, LIMIT_SECRET_ID + 1, "arn:%s:kms:%s:%s:key/%s",
+                   partition_of_region(service->region), service->region, account, key_id);
+    return (struct service_event){.world = service->world,
+                                  .service = AWS_KMS,
+                                  .name = "SynchronizeMultiRegionKey",
+                                  .region = service->region,
+                                  .account = account,
+                                  .arn = arn,
+                                  .time_ms = world_wall_ms(service->world)};
+}
+
+void key_change_report_return(const struct service *service, const char *account,
+                              const char *key_id) {
+    char arn[LIMIT_SECRET_ID + 1];
+    const struct service_event event = event_about(service, account, key_id, arn);
+    struct buf events;
+
+    if (service->trail != NULL) {
+        buf_init(&events, LIMIT_AUDIT_EVENTS);
+        service_event_write(&events, &event);
+        trail_tell(service->trail, &events);
+    }
+}
+
 bool key_change_report(const struct service *service, const struct key_change *change) {
     const Redoubt__Key *key = change->key;
     char arn[LIMIT_SECRET_ID + 1];
@@ -85,21 +113,14 @@ bool key_change_report(const struct service *service, const struct key_change *c
     }
     const Redoubt__KeyVersion *sealing = vault_sealing_version(key);
     const bool is_rotated = sealing->number != vault_sealing_version(change->was)->number;
-    struct service_event event = {.world = service->world,
-                                  .service = AWS_KMS,
-                                  .name = "SynchronizeMultiRegionKey",
-                                  .region = service->region,
-                                  .account = change->account,
-                                  .arn = arn,
-                                  .reason = requested_by(change),
-                                  .time_ms = world_wall_ms(service->world)};
+    struct service_event event = event_about(service, change->account, key->id, arn);
 
+    scheduler_wake(service->scheduler, JOB_KEY_COPIES, NULL);
+    event.reason = requested_by(change);
     metric_add(METRIC_JOBS_KEYS_ROTATED, is_rotated && !sealing->on_demand ? 1 : 0);
     if (service->trail == NULL || !shared_has_changed(change)) {
         return true;
     }
-    (void)snprintf(arn, sizeof(arn), "arn:%s:kms:%s:%s:key/%s", partition_of_region(event.region),
-                   event.region, change->account, key->id);
     buf_init(&events, LIMIT_AUDIT_EVENTS);
     service_event_write(&events, &event);
     if (is_rotated) {

@@ -21,8 +21,11 @@ MUSTCHECK enum errc key_change_begin(const struct kms_site *site, const char *ke
                                      struct key_change *ret);
 /* Sets change->proposal, unless the key is unchanged. */
 MUSTCHECK enum errc key_change_propose(const struct kms_site *site, struct key_change *change);
-/* Writes the audit events for a change of a multi-Region key. Returns false, and writes nothing, if
- * the change's proposal was not applied. */
+/* Writes the audit events for a change of a multi-Region key, and has the key's copies sent.
+ * Returns false, and does nothing, if the change's proposal was not applied. */
 bool key_change_report(const struct service *service, const struct key_change *change);
+/* Writes the audit event for a lost key that this region has got back. */
+void key_change_report_return(const struct service *service, const char *account,
+                              const char *key_id);
 
 #endif

@@ -1,6 +1,7 @@
 #include "api/routing/request_coverage.h"
 
 #include "api/access/authorize.h"
+#include "api/routing/request_kms.h"
 #include "api/secretsmanager/list_filters.h"
 #include "model/secret_id.h"
 
@@ -72,7 +73,9 @@ enum errc request_group_of_write(struct request *request, const struct view *vie
 
     *ret = (struct group_lookup){.role = GROUP_OUTSIDE};
     if (secret_id == NULL) {
-        return OK;
+        return request->op->service == AWS_KMS
+                   ? request_kms_group_of_write(request, view, ret, ret_name)
+                   : OK;
     }
     const enum errc code = find_group(request, view, secret_id, &id, ret);
     if (ret->role != GROUP_PRIMARY && is_local_write(request)) {
@@ -245,6 +248,9 @@ enum errc request_coverage(struct request *request, const struct view *view, enu
     enum errc code = OK;
 
     *ret = COVERAGE_NONE;
+    if (request->op->service == AWS_KMS) {
+        return request_kms_coverage(request, view, ret);
+    }
     if (secret_id != NULL) {
         return is_local_write(request) ? OK : cover_secret(request, view, secret_id, ret);
     }
@@ -292,7 +298,8 @@ static bool check_pending(void *arg, const Redoubt__GroupPending *pending) {
     Redoubt__Secret *secret = NULL;
 
     search->has_gap = ++search->checked > PENDING_CHECKED_MAX;
-    if (!search->has_gap && may_list(search->filters, pending->name, false)) {
+    if (!search->has_gap && !name_is_of_key_item(pending->name) &&
+        may_list(search->filters, pending->name, false)) {
         search->code = view_secret_labelled(search->view, search->group->config->account,
                                             pending->name, &secret);
         search->has_gap = secret == NULL || group_suspects(search->group, secret) ||
@@ -329,6 +336,10 @@ enum errc request_check_list(struct request *request, const struct view *view) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     const struct shape_list *filters = filters_of(request);
     enum errc code = filters != NULL ? view_groups(view, &groups) : OK;
+
+    if (request->op->service == AWS_KMS) {
+        return request_kms_check_read(request, view);
+    }
 
     for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
         const Redoubt__Group *group = groups->items[i];

@@ -18,9 +18,9 @@ enum coverage {
 MUSTCHECK enum errc request_coverage(struct request *request, const struct view *view,
                                      enum coverage *ret);
 
-/* Finds the group of the secret that a write changes. The role is GROUP_OUTSIDE for a write that is
- * local to a region, unless that region is the primary. *ret_name is in the arena. The caller ends
- * *ret, also after an error. */
+/* Finds the group of the secret or key that a write changes. The role is GROUP_OUTSIDE for a write
+ * that is local to a region, unless that region is the primary. *ret_name is in the arena. The
+ * caller ends *ret, also after an error. */
 MUSTCHECK enum errc request_group_of_write(struct request *request, const struct view *view,
                                            struct group_lookup *ret, const char **ret_name);
 
@@ -33,7 +33,7 @@ MUSTCHECK enum errc request_each_group_read(const struct request *request, const
                                             void *arg);
 
 /* Returns an error with status 503 if the request lists secrets, and the list could omit a group's
- * secret that this region has not received. */
+ * secret that this region has not received. The same holds for a read of a group's KMS keys. */
 MUSTCHECK enum errc request_check_list(struct request *request, const struct view *view);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "api/routing/request_coverage.h"
 #include "api/routing/request_groups.h"
+#include "api/routing/request_kms.h"
 #include "api/routing/request_majority.h"
 #include "model/secret_id.h"
 
@@ -45,6 +46,31 @@ static void add_to_scope(void *arg, const Redoubt__Group *group, const char *nam
     }
 }
 
+/* A key that this region lacks may have just been created, and SDKs do not repeat the errors for a
+ * missing key. The primary therefore answers, unless the client has asked for a local read. A list
+ * stays local, because it also has the regional keys. */
+static enum errc add_key_to_scope(const struct view *view, struct scope *scope) {
+    const struct request *request = scope->request;
+    struct kms_subject subject;
+    const enum errc code = request_kms_subject(request, view, scope->groups, &subject);
+
+    if (code != OK || subject.group == NULL || subject.kind == SUBJECT_LIST) {
+        return code;
+    }
+    const bool may_be_new = subject.kind == SUBJECT_UNKNOWN && !subject.is_foreign_alias &&
+                            subject.group->config->acks_majority && !request->context.stale &&
+                            request->consistency == CONSISTENCY_DEFAULT;
+    const bool is_asked =
+        is_current_in(request, subject.group) && (request->consistency == CONSISTENCY_DEFAULT ||
+                                                  request->consistency == CONSISTENCY_LINEARIZABLE);
+
+    if (may_be_new || is_asked) {
+        scope->current[scope->n_current++] = subject.group;
+        (void)snprintf(scope->name, sizeof(scope->name), "%s", subject.item.text);
+    }
+    return OK;
+}
+
 /* The caller releases ret->groups, also after an error. */
 static enum errc find_scope(const struct request *request, struct scope *ret) {
     struct view *view = view_new(request->service->engine);
@@ -55,7 +81,9 @@ static enum errc find_scope(const struct request *request, struct scope *ret) {
     }
     enum errc code = view_groups(view, &ret->groups);
     if (code == OK && ret->groups != NULL) {
-        code = request_each_group_read(request, view, ret->groups, add_to_scope, ret);
+        code = request->op->service == AWS_KMS
+                   ? add_key_to_scope(view, ret)
+                   : request_each_group_read(request, view, ret->groups, add_to_scope, ret);
     }
     view_free(view);
     return code;

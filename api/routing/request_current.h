@@ -15,6 +15,9 @@ static inline bool request_may_be_current(const struct request *request) {
     if (request->reach != REACH_REGION) {
         return true; /* the reach of an earlier attempt must be determined again */
     }
+    if (request->op->service == AWS_KMS) {
+        return request->op->class == OP_READ && !request->op->stateless;
+    }
     return (request->consistency == CONSISTENCY_DEFAULT
                 ? request->origin.is_for_primary ||
                       group_monitor_has_linearizable_reads(request->service->group_monitor)

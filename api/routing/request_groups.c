@@ -39,7 +39,7 @@ enum errc request_find_member(struct request *request, const char *region) {
     const enum aws_service_id service = request->wire.service;
 
     request->signed_region = NULL;
-    if ((!aws_service_has_secrets(service) && service != AWS_STS) ||
+    if ((!aws_service_has_secrets(service) && service != AWS_STS && service != AWS_KMS) ||
         strcmp(region, request->service->region) == 0) {
         return OK;
     }
@@ -52,6 +52,9 @@ enum errc request_find_member(struct request *request, const char *region) {
     for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
         const Redoubt__GroupConfig *config = groups->items[i]->config;
 
+        if (service == AWS_KMS && !config->owns_keys) {
+            continue;
+        }
         if (group_keeps_name(config, region) ||
             (group_find_member(config, region) != NULL &&
              peer_regions_know(request->service->regions, region))) {
@@ -141,7 +144,8 @@ enum step_result step_place(struct request *request) {
     if (request->op->is_watch) {
         coverage = COVERAGE_FULL; /* a secret that arrives later is a change like any other */
     }
-    if (coverage != COVERAGE_FULL && request_is_current(request)) {
+    if (coverage != COVERAGE_FULL && request->op->service != AWS_KMS &&
+        request_is_current(request)) {
         coverage = COVERAGE_FULL; /* the primary answers, so the signed region is not needed */
     }
     /* A node that lags may lack a secret that a client has just written through this region. The
@@ -165,12 +169,21 @@ static bool has_status(const struct buf *response, const char *status) {
            memcmp(response->data + strlen(version), status, strlen(status)) == 0;
 }
 
+/* This region has verified the signature, so the other region's clock must be wrong. */
+static bool refuses_signature(const struct buf *response) {
+    static const char type[] = "InvalidSignatureException";
+
+    return !has_status(response, "200") &&
+           memmem(response->data, response->len, type, strlen(type)) != NULL;
+}
+
 /* A request that this region has refused gets that refusal if the signed region is down. */
 bool request_member_is_silent(const struct request *request) {
     const struct peer_call *call = request->call;
 
     if (request->route.kind == ROUTE_REGION_OR_HERE) {
-        return call->code != OK || call->status != 200 || has_status(&call->response, "503");
+        return call->code != OK || call->status != 200 || has_status(&call->response, "503") ||
+               refuses_signature(&call->response);
     }
     return request->route.kind == ROUTE_REGION && request->signed_region != NULL &&
            !request->is_decoded && call->code == ERR_REGION_UNREACHABLE && call->is_unsent;
@@ -228,7 +241,7 @@ enum step_result request_leave_region(struct request *request, const Redoubt__Gr
 }
 
 bool request_is_written_here(struct request *request, enum step_result *ret) {
-    if (request->op->service != AWS_SECRETSMANAGER) {
+    if (request->op->service != AWS_SECRETSMANAGER && request->op->service != AWS_KMS) {
         const enum errc at_home =
             request_changes_identities(request) ? request_depend_on_home(request) : OK;
 

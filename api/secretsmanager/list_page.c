@@ -1,7 +1,7 @@
 #include "api/secretsmanager/list_page.h"
 
+#include "api/access/page_token.h"
 #include "api/secretsmanager/op_group.h"
-#include "api/secretsmanager/page_token.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>

@@ -1,7 +1,7 @@
 /* ListResourcePolicies: lists the names of a secret's resource policies. There are at most two: the
  * default policy, and the cross-account replication policy of a copy. */
+#include "api/access/page_token.h"
 #include "api/secretsmanager/cross_account.h"
-#include "api/secretsmanager/page_token.h"
 
 enum { POLICIES_MAX = 2 };
 

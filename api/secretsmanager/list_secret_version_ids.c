@@ -3,8 +3,8 @@
  *
  * Pages go on behind a moment and an id, not behind a place: what is added or pruned in between
  * moves nothing. */
+#include "api/access/page_token.h"
 #include "api/secretsmanager/op_support.h"
-#include "api/secretsmanager/page_token.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>

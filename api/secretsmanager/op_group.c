@@ -5,6 +5,7 @@
 #include "state/commands/link_message.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
+#include "storage/groups/owned_keys.h"
 
 #include <string.h>
 
@@ -91,9 +92,31 @@ static void draft_set_key(struct draft *draft, const char *region, const char *k
     draft->key.region = op_lend(region);
     draft->key.name = op_lend(key);
     draft->grouped.key = key != NULL ? &draft->key : NULL;
+    draft->grouped.key_id = NULL;
     if (replica != NULL) {
         replica->kms_key_id = NULL;
     }
+}
+
+/* Sets the key that a request names. An ARN of the group's own key must be in one of its regions.
+ */
+static enum errc draft_name_key(struct draft *draft, struct op_context *context,
+                                const Redoubt__Group *group, const char *name) {
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    const enum errc rc = view_owned_key(context->view, group, name, &key);
+    const char *service = key != NULL ? strstr(name, ":kms:") : NULL;
+    const char *at = service != NULL ? service + strlen(":kms:") : NULL;
+    const char *region = at != NULL ? arena_strndup(context->arena, at, strcspn(at, ":")) : NULL;
+
+    draft_set_key(draft, context->signed_region, name);
+    if (region != NULL && !group_has_name(group->config, region)) {
+        return err_set(context->err, ERR_INVALID_PARAMETER,
+                       "KMS key %.200s belongs to failover group %s, which has no member in that "
+                       "region. Name the key by its id, its alias, or its ARN in a member.",
+                       name, group->config->name);
+    }
+    draft->grouped.key_id = key != NULL ? arena_strdup(context->arena, key->id) : NULL;
+    return rc == OK ? op_done(context) : err_default(context->err, rc);
 }
 
 /* Copies the secret's group state. For a secret that the group has not adopted yet, derives the
@@ -107,6 +130,7 @@ static void draft_init(struct draft *draft, const struct op_context *context,
     draft->grouped.replicas = draft->ptrs;
     if (grouped != NULL) {
         draft->grouped.key = grouped->key;
+        draft->grouped.key_id = grouped->key_id;
         for (size_t i = 0; i < grouped->n_replicas && i <= LIMIT_REPLICAS; i++) {
             *draft_put(draft, grouped->replicas[i]->region) = *grouped->replicas[i];
         }
@@ -216,15 +240,18 @@ enum errc op_group_local_key(struct op_context *context, const char *name,
         return rc != OK ? rc : err_default(context->err, ERR_REGION_UNREACHABLE);
     }
     draft_init(&draft, context, secret, NULL);
-    draft_set_key(&draft, context->signed_region, *key);
+    rc = draft_name_key(&draft, context, group, *key);
     draft_add(&draft, context, targets, n_targets);
+    if (rc != OK || group_key_is_shared(&draft.grouped, context->region)) {
+        return rc;
+    }
     if (!group_key_in(group->config, &draft.grouped, context->region, &local)) {
         if (!has_key(context, secret, *key)) {
             return refuse_key(context, group, *key);
         }
         local = secret->kms_key_id; /* replication has found this key by one of its aliases */
     }
-    rc = check_key_region(context, *key);
+    rc = draft.grouped.key_id == NULL ? check_key_region(context, *key) : OK;
     if (rc != OK) {
         return rc;
     }
@@ -264,9 +291,13 @@ enum errc op_group_check_keys(struct op_context *context, const Redoubt__SecretR
         return rc;
     }
     draft_init(&draft, context, change->secret, NULL);
-    draft_set_key(&draft, context->signed_region, change->kms_key_id);
+    enum errc code = draft_name_key(&draft, context, group, change->kms_key_id);
+
+    if (code != OK || draft.grouped.key_id != NULL) {
+        return code; /* all members have the group's own key, and decide alike */
+    }
     draft_add(&draft, context, change->added, change->n_added);
-    const enum errc code = remote_keys_of_members(context, ref, group->config, &draft.grouped);
+    code = remote_keys_of_members(context, ref, group->config, &draft.grouped);
 
     /* The members keep the key that they have, unless the caller names another one. */
     return code == OK && !has_key(context, change->secret, change->kms_key_id)
@@ -462,8 +493,11 @@ enum errc op_group_plan_reply(struct op_context *context, const struct op_replic
     if (rc != OK) {
         return rc;
     }
-    if (change->secret == NULL) {
-        draft_set_key(&listing.draft, context->signed_region, change->kms_key_id);
+    if (change->secret == NULL) { /* the new secret has no links, so nothing has to be freed */
+        rc = draft_name_key(&listing.draft, context, group, change->kms_key_id);
+    }
+    if (rc != OK) {
+        return rc;
     }
     draft_add(&listing.draft, context, change->added, change->n_added);
     *planned = list_statuses(&listing, change->removed, change->n_removed);

@@ -3,6 +3,7 @@
 #include "api/access/lockout.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/status/history.h"
+#include "api/status/key_drift.h"
 #include "api/status/replication_report.h"
 #include "base/bytes.h"
 #include "base/log.h"
@@ -64,6 +65,7 @@ struct round {
     const struct view *view;
     const Redoubt__Groups *groups; /* read from `view`; may be NULL */
     struct lockout_checker lockouts;
+    struct key_drift_checker drift;
     struct name_place last;
     size_t n_in_turn;
     enum errc code;
@@ -249,6 +251,18 @@ static void count_unreplicated(struct round *round, const struct name_place *pla
     }
 }
 
+static void count_key_drift(struct round *round, const struct name_place *place,
+                            const Redoubt__Secret *secret) {
+    const Redoubt__Group *group = groups_find_secret(round->groups, place->account, place->name);
+    bool has_drifted = false;
+
+    if (group != NULL && secret->group != NULL) {
+        round->code = key_drift_check(&round->drift, round->view, round->groups->region,
+                                      group->config, secret, &has_drifted);
+    }
+    round->result.keys_differ += has_drifted;
+}
+
 static bool count_secret(void *arg, const struct name_place *place, const Redoubt__Secret *secret) {
     struct round *round = arg;
     struct census_result *result = &round->result;
@@ -261,6 +275,9 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
         result->rotations_failing += run != NULL && run->failures > 0;
         result->copies_failed += copy != NULL && copy->failure != NULL && !copy->detached;
         count_unreplicated(round, place, secret);
+        if (secret->kms_key_id != NULL && round->code == OK) {
+            count_key_drift(round, place, secret);
+        }
         if (secret->promoted_from != NULL && round->code == OK) {
             count_promoted(round, place, secret);
         }
@@ -475,6 +492,7 @@ static uint64_t count_all(struct census *census, struct job *job) {
         cost_ms = round->cost_ms;
         buf_fini(&round->fingerprints);
         lockout_checker_fini(&round->lockouts);
+        key_drift_checker_fini(&round->drift);
         free(round);
     }
     if (code != OK && job_may_continue(job)) {

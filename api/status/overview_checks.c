@@ -188,6 +188,7 @@ static void add_census(const struct census_result *result, struct overview_check
     checks->unreplicated = result->unreplicated;
     checks->locked = result->locked;
     checks->partly_locked = result->partly_locked;
+    checks->keys_differ = result->keys_differ;
     (void)snprintf(checks->locked_names, sizeof(checks->locked_names), "%s", result->locked_names);
     for (size_t i = 0; i < checks->n_peers; i++) {
         struct overview_peer *peer = &checks->peers[i];

@@ -498,6 +498,17 @@ static void judge_secrets(struct judge *judge) {
                checks->locked_names[0] != '\0' ? ", such as " : ".", checks->locked_names);
         ADVISE(judge, "To see the reasons, run in %s: redoubt resource-policy lockouts", own);
     }
+    if (checks->keys_differ > 0) {
+        REPORT(judge, PROBLEM_GROUP_KEYS_DIFFER,
+               "%s KMS keys whose state or policy differs between the members, so the answer to a "
+               "read depends on the member.",
+               count_text(many, checks->keys_differ, "secret of a failover group has",
+                          "secrets of failover groups have"));
+        ADVISE(
+            judge,
+            "To have one key, run `redoubt failover-group update GROUP --take-keys`, create a key, "
+            "and name it in UpdateSecret.");
+    }
     if (checks->partly_locked > 0) {
         REPORT(judge, PROBLEM_SECRETS_PARTLY_LOCKED,
                "%s a resource policy that denies some actions to everybody.",

@@ -181,6 +181,11 @@ enum errc group_inbound_key(const struct view *view, const Redoubt__WireBatch *b
                             const Redoubt__WireItem *item, char **ret_name, char **ret_id,
                             struct err *err) {
     AUTO(secret_release) Redoubt__Secret *local = NULL;
+
+    if (group_key_is_shared(item->secret->group, batch->to_region)) {
+        *ret_name = strdup(item->secret->group->key->name);
+        return *ret_name != NULL ? OK : err_default(err, ERR_NO_MEMORY);
+    }
     enum errc code = view_secret_labelled(view, item->account, item->name, &local);
     const bool is_kept = code == OK && keeps_key(local, item, batch->to_region);
 

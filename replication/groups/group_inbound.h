@@ -7,7 +7,7 @@
 #include "storage/view.h"
 
 /* Sets *ret_name to the name for the secret's record, which is NULL for the default key, and
- * *ret_id to the key for vault_seal, which may be NULL if the item has no values. The caller frees
+ * *ret_id to the key for vault_seal, which may be NULL if no value needs that key. The caller frees
  * both, also after an error. `batch` has a valid report, and `item` a valid secret.
  *
  * Returns the errors of vault_resolve_key, or ERR_ACCESS_DENIED if an administrator has to map the

@@ -1,11 +1,13 @@
 #include "replication/groups/group_page.h"
 
 #include "replication/directory_page.h"
+#include "replication/groups/group_page_keys.h"
 #include "replication/replicated_fields.h"
 #include "replication/wire.h"
 #include "state/commands/groups/group_report.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_key_hints.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/vault.h"
 
 #include <stdio.h>
@@ -26,6 +28,7 @@ struct writer {
     /* The names of the KMS key that the last secret used. Most secrets of a page share it. */
     char *key; /* owned; as the secret names it */
     struct group_key_hints hints;
+    struct page_keys keys;
 };
 
 /* The decrypted values of one secret. */
@@ -62,8 +65,9 @@ static void find_hints(struct writer *writer, const char *key) {
     (void)group_key_hints_find(view, account, key, &writer->hints);
 }
 
-static enum errc open_value(const struct group_message *message, const Redoubt__Secret *secret,
+static enum errc open_value(struct writer *writer, const Redoubt__Secret *secret,
                             const Redoubt__Version *version, struct values *values) {
+    const struct group_message *message = writer->message;
     const struct vault_place place = {.region = message->region,
                                       .account = message->group->config->account,
                                       .name = secret->name,
@@ -72,17 +76,22 @@ static enum errc open_value(const struct group_message *message, const Redoubt__
     struct secret *plaintext = &values->plaintexts[values->n];
     Redoubt__WireValue *wire = &values->wire[values->n];
     AUTO(sealed_release) Redoubt__Sealed *sealed = NULL;
-    struct err unused;
     enum errc code = view_value(message->view, place.account, place.name, version->id, &sealed);
 
     if (code != OK || sealed == NULL) {
         return code != OK ? code : ERR_DECRYPTION_FAILURE;
     }
-    code = vault_open(message->keyring, message->view, &place, sealed, plaintext, &unused);
+    redoubt__wire_value__init(wire);
+    *plaintext = (struct secret){.data = NULL};
+    if (message->group->config->owns_keys) {
+        code = page_keys_fill_value(&writer->keys, secret, sealed, wire);
+    }
+    if (code == OK && !wire->is_destroyed) {
+        code = vault_open_copy(message->keyring, message->view, &place, sealed, plaintext);
+    }
     if (code != OK) {
         return code;
     }
-    redoubt__wire_value__init(wire);
     wire->version_id = version->id;
     FIELD_SET(wire, kind, version->kind);
     wire->has_plaintext = true;
@@ -109,6 +118,25 @@ static void narrow_known(struct group_sent_item *item, uint64_t stamp, uint64_t 
     }
 }
 
+/* An item that relies on a key in the same page is useless in another member's page. */
+static void narrow_to_keys(struct writer *writer) {
+    if (writer->keys.newest > writer->keys.known) {
+        writer->item.known_min = 1;
+        writer->item.known_max = 0;
+    } else {
+        narrow_known(&writer->item, writer->keys.newest, writer->keys.known);
+    }
+}
+
+/* Completes `item` with the state of a KMS key, an alias or a grant. */
+static enum errc append_key_item(struct writer *writer, Redoubt__WireItem *item) {
+    page_keys_begin_item(&writer->keys, item, 0);
+    const enum errc code = page_keys_fill_item(&writer->keys);
+
+    narrow_to_keys(writer);
+    return code == OK ? append_item(writer, item) : code;
+}
+
 /* Completes `item` with the secret's state, and with the values whose stamps are above `known`. */
 static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
                                const Redoubt__Secret *secret, uint64_t known) {
@@ -126,6 +154,7 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
     fields.secret.rotation_work = secret->rotation_work;
     fields.secret.has_imported_ms = secret->has_imported_ms;
     values.n = 0;
+    page_keys_begin_item(&writer->keys, item, known);
     for (size_t i = 0; code == OK && i < secret->n_versions; i++) {
         const Redoubt__Version *version = secret->versions[i];
         fields.versions[i].has_group_stamp = version->has_group_stamp;
@@ -133,9 +162,10 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
             narrow_known(&writer->item, version->group_stamp, known);
         }
         if (version->has_kind && (known == 0 || version->group_stamp > known)) {
-            code = open_value(writer->message, secret, version, &values);
+            code = open_value(writer, secret, version, &values);
         }
     }
+    narrow_to_keys(writer);
     FIELD_SET(item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT);
     FIELD_SET(item, revision, secret->revision);
     item->suffix = secret->suffix;
@@ -147,7 +177,7 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
         item->values = values.ptrs;
         item->n_values = values.n;
     }
-    if (code == OK && secret->kms_key_id != NULL) {
+    if (code == OK && secret->kms_key_id != NULL && secret->group->key_id == NULL) {
         find_hints(writer, secret->kms_key_id);
         item->key_hints = writer->hints.names;
         item->n_key_hints = writer->hints.n;
@@ -165,7 +195,7 @@ static bool is_held(const struct writer *writer, const char *name) {
     const struct group_message *message = writer->message;
     const Redoubt__GroupHandover *handover = message->group->handover;
 
-    return writer->is_primary && message->log->identities == NULL &&
+    return writer->is_primary && message->log->identities == NULL && !name_is_of_key_item(name) &&
            test_holds_block(message->holds, name, message->region, message->to->region) &&
            (handover == NULL || strcmp(handover->epoch->region, message->to->region) != 0);
 }
@@ -227,6 +257,10 @@ static enum errc append_change(struct writer *writer, uint64_t stamp,
     if (message->log->identities != NULL) {
         return writer->n_items == 0 ? append_identities(writer, &item) : OK;
     }
+    if (name_is_of_key_item(item.name)) {
+        FIELD_SET(&item, force, change->is_contested);
+        return append_key_item(writer, &item);
+    }
     if (change->is_deleted) {
         FIELD_SET(&item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
         FIELD_SET(&item, force, change->is_contested);
@@ -241,7 +275,7 @@ static enum errc append_change(struct writer *writer, uint64_t stamp,
 }
 
 static bool has_room(const struct writer *writer) {
-    return writer->out->len < LIMIT_GROUP_PAGE_BYTES;
+    return writer->out->len + writer->keys.former_bytes < LIMIT_GROUP_PAGE_BYTES;
 }
 
 static bool is_full(const struct writer *writer) {
@@ -350,6 +384,10 @@ static enum errc append_suspect(struct writer *writer, const Redoubt__GroupPendi
     if (message->log->identities != NULL) {
         return append_identities(writer, &item);
     }
+    if (name_is_of_key_item(item.name)) {
+        FIELD_SET(&item, force, true);
+        return append_key_item(writer, &item);
+    }
     const enum errc code = view_secret(message->view, item.account, item.name, &secret);
 
     if (code != OK) {
@@ -420,7 +458,8 @@ static enum errc write_page(struct writer *writer) {
     for (size_t i = 0; code == OK && message->sends_pending && i < to->n_names && has_room(writer);
          i++) {
         const char *prefix = message->group->config->prefix;
-        if (strncmp(to->names[i]->name, prefix, strlen(prefix)) == 0) {
+        if (name_is_of_key_item(to->names[i]->name) ||
+            strncmp(to->names[i]->name, prefix, strlen(prefix)) == 0) {
             code = add_pending(writer, to->names[i]->name);
         }
     }
@@ -444,7 +483,9 @@ enum errc group_message_write(const struct group_message *message,
 
     wire_write_head(out, message->region, message->to->region, &unsaid);
     if (message->has_page) {
+        page_keys_init(&writer.keys, message);
         code = write_page(&writer);
+        page_keys_fini(&writer.keys);
         batch.page = &writer.page;
         sent->through = writer.page.through;
     }

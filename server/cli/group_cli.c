@@ -143,6 +143,15 @@ static void print_restarts(const json_t *group) {
           member_bool(group, "trusts_restarts") ? "a majority has" : "all other members have");
 }
 
+static void print_keys(const json_t *group) {
+    if (member_bool(group, "owns_keys")) {
+        print(stdout,
+              member_bool(group, "takes_keys")
+                  ? "New KMS keys of the account belong to the group.\n"
+                  : "The group keeps its KMS keys, but new keys of the account are regional.\n");
+    }
+}
+
 static void print_kept_names(const json_t *group) {
     const json_t *region;
     size_t i;
@@ -212,6 +221,7 @@ static void print_group(struct cli *cli, const json_t *group) {
         cli_sentence(cli, "The last switchover had no effect. {handover_failure}", group);
     }
     print_kept_names(group);
+    print_keys(group);
     print_mappings("Key mapping:", member_text(group, "keys"));
     print_mappings("Function mapping:", member_text(group, "functions"));
     print_matches(group);
@@ -330,12 +340,15 @@ static void await_identities(struct cli *cli) {
     }
 }
 
-static void set_mappings(struct cli *cli, const char *member, char *const *words, size_t n) {
+static void set_list(struct cli *cli, const char *member, const char *option,
+                     const char *separator) {
     AUTO(buf_fini) struct buf text;
+    size_t n = 0;
+    char *const *words = arg_words(cli, option, &n);
 
     buf_init(&text, MAPPINGS_TEXT);
     for (size_t i = 0; i < n; i++) {
-        buf_printf(&text, "%s%s", i > 0 ? " " : "", words[i]);
+        buf_printf(&text, "%s%s", i > 0 ? separator : "", words[i]);
     }
     buf_append_u8(&text, '\0');
     member_set_text(cli->request, member, text.failed ? "(too long)" : (const char *)text.data);
@@ -368,28 +381,45 @@ static bool has_names(const struct cli *cli) {
     return arg_given(cli, "keep-name") || arg_given(cli, "drop-name");
 }
 
-/* The dry run comes first in any case, because only its answer lists all obstacles. */
-static enum errc change_group(struct cli *cli, const char *operation, json_t **ret,
-                              struct err *err) {
-    size_t n = 0;
-    char *const *words = arg_words(cli, "map-key", &n);
-    char many[COUNT_TEXT];
+static bool has_keys(const struct cli *cli) {
+    return arg_given(cli, "take-keys") || arg_given(cli, "no-take-keys") ||
+           arg_given(cli, "add-key");
+}
 
-    set_mappings(cli, "keys", words, n);
-    words = arg_words(cli, "map-function", &n);
-    set_mappings(cli, "functions", words, n);
+static bool is_widening(const struct cli *cli, const char *operation) {
+    return strcmp(operation, "UpdateFailoverGroup") == 0 &&
+           (arg_given(cli, "prefix") || arg_given(cli, "whole-account"));
+}
+
+static void complete_request(struct cli *cli) {
+    set_list(cli, "keys", "map-key", " ");
+    set_list(cli, "functions", "map-function", " ");
+    set_list(cli, "add_keys", "add-key", ",");
     if (arg_on(cli, "no-automatic")) {
         member_set(cli->request, "automatic", json_false());
     }
     if (arg_on(cli, "no-trust-restarts")) {
         member_set(cli->request, "trusts_restarts", json_false());
     }
+    if (arg_on(cli, "no-take-keys")) {
+        member_set(cli->request, "takes_keys", json_false());
+    }
+}
+
+/* The dry run comes first in any case, because only its answer lists all obstacles. */
+static enum errc change_group(struct cli *cli, const char *operation, json_t **ret,
+                              struct err *err) {
+    char many[COUNT_TEXT];
+
+    complete_request(cli);
     member_set_text(cli->request, "how", "dry-run");
     enum errc code = server_retry(&cli->server, operation, cli->request, ret, err);
     const uint64_t obstacles = (uint64_t)member_int(*ret, "obstacle_count");
 
     /* An older server ignores the members of a request that it does not know. */
     if (code == OK && ((has_options(cli) && member_get(*ret, "acks") == NULL) ||
+                       ((has_keys(cli) || is_widening(cli, operation)) &&
+                        member_get(*ret, "takes_keys") == NULL) ||
                        (has_names(cli) && member_get(*ret, "kept_names") == NULL))) {
         return err_set(err, ERR_INVALID_REQUEST,
                        "nothing was changed, because the server's release does not know these "
@@ -439,6 +469,7 @@ static enum errc run_create(struct cli *cli, struct err *err) {
               arg_text(cli, "name"),
               count_text(many, (uint64_t)member_int(answer, "secrets"), "secret", "secrets"),
               member_text(answer, "primary"));
+        print_keys(answer);
     }
     return code;
 }
@@ -457,6 +488,17 @@ static void print_update(struct cli *cli, const json_t *answer) {
                      answer);
     } else if (arg_given(cli, "map-key") || arg_given(cli, "map-function")) {
         cli_sentence(cli, "Changed the mappings of the group {group}.", answer);
+    }
+    if (is_widening(cli, "UpdateFailoverGroup")) {
+        print(stdout, "The group %s now has the secrets %s*, and every member has its copy.\n",
+              member_text(answer, "group"), member_text(cli->request, "prefix"));
+    }
+    if (arg_given(cli, "add-key")) {
+        cli_sentence(cli, "Added the KMS keys to the group {group}, with their aliases and grants.",
+                     answer);
+    } else if (has_keys(cli)) {
+        print(stdout, "New KMS keys of the account %s.\n",
+              member_bool(answer, "takes_keys") ? "belong to the group" : "are regional");
     }
     if (arg_given(cli, "drop-name")) {
         print(stdout, "The group no longer answers under the name %s.\n",
@@ -488,12 +530,19 @@ static void print_update(struct cli *cli, const json_t *answer) {
 
 static enum errc run_update(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *answer = NULL;
+    const bool is_wider = is_widening(cli, "UpdateFailoverGroup");
+
+    if (is_wider && member_text(cli->request, "prefix")[0] == '\0') {
+        member_set(cli->request, "whole_account", json_true());
+    }
     enum errc code = change_group(cli, "UpdateFailoverGroup", &answer, err);
 
     if (code != OK || arg_on(cli, "dry-run")) {
         return code;
     }
-    code = arg_given(cli, "add-region") ? await_first_copy(cli, err) : OK;
+    code = arg_given(cli, "add-region") || arg_given(cli, "add-key") || is_wider
+               ? await_first_copy(cli, err)
+               : OK;
     if (code == OK && (arg_given(cli, "add-region") || arg_given(cli, "remove-region") ||
                        arg_on(cli, "automatic"))) {
         await_identities(cli);
@@ -531,6 +580,13 @@ static enum errc run_delete(struct cli *cli, struct err *err) {
         "KMS keys that stand for each other; may be repeated", IS_REPEATED),                       \
         OPT(ARG_TEXT, "map-function", "REGION=NAME,...",                                           \
             "Rotation functions that stand for each other; may be repeated", IS_REPEATED)
+#define OPT_KEYS                                                                                   \
+    OPT_SWITCH("take-keys", "Make the account's new KMS keys part of the group",                   \
+               .member = "takes_keys", .group = 5),                                                \
+        OPT_SWITCH("no-take-keys", "Keep each new KMS key in its region", .group = 5),             \
+        OPT(ARG_TEXT, "add-key", "KEY",                                                            \
+            "Make an existing KMS key of the primary part of the group; may be repeated",          \
+            IS_REPEATED)
 #define OPT_OPTIONS                                                                                \
     OPT(ARG_CHOICE, "acks", "1|majority",                                                          \
         "Answer a write when the primary has it, or when a majority has it", .member = "acks"),    \
@@ -551,14 +607,15 @@ const struct command failover_group_commands[] = {
      .description = "The command checks every member first, and then waits for the first copy. "
                     "Existing replicas are adopted. Keys with the same alias and functions with "
                     "the same name need no mapping. A dry run that finds obstacles exits with "
-                    "3.\nThe defaults are --acks 1, --no-automatic and --reads local.",
+                    "3.\nThe defaults are --acks 1, --no-automatic and --reads local. A group of a "
+                    "whole account also has --take-keys.",
      .args = ARGS(OPERAND_NAME, OPT_SERVER,
                   OPT(ARG_TEXT, "regions", "A,B,...", "The members; the first becomes the primary",
                       IS_REQUIRED, .member = "regions"),
                   OPT(ARG_TEXT, "prefix", "PREFIX",
                       "The beginning of the secrets' names; without it, the whole account",
                       .member = "prefix"),
-                  OPT_ACCOUNT, OPT_OPTIONS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
+                  OPT_ACCOUNT, OPT_OPTIONS, OPT_KEYS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
      .example = "apps --prefix app/ --regions us-east-1,us-west-2,eu-west-1\nall --regions "
                 "us-east-1,eu-west-1 --acks majority",
      .run = run_create},
@@ -573,29 +630,32 @@ const struct command failover_group_commands[] = {
      .example = "apps",
      .run = run_show},
     {.words = "failover-group update",
-     .summary = "Add or remove a member, or change the options or the mappings",
+     .summary = "Add or remove a member, widen the prefix, add KMS keys, or change the options",
      .description =
          "Options that are not named stay as they are. --acks majority returns when a majority has "
          "the change and all earlier writes. --acks 1 also turns off --automatic and --reads "
          "linearizable, and works at a primary that reaches no other member.\nA mapping replaces "
          "every mapping with which it shares a REGION=NAME pair. A "
          "single pair removes those mappings.",
-     .args = ARGS(OPERAND_NAME, OPT_SERVER,
-                  OPT(ARG_REGION, "add-region", "REGION", "Add a member, and wait for its copy",
-                      .member = "add_region", .group = 1),
-                  OPT(ARG_REGION, "remove-region", "REGION", "Remove a member",
-                      .member = "remove_region", .group = 1),
-                  OPT(ARG_REGION, "drop-name", "REGION",
-                      "Stop answering for a former member's signatures and ARNs",
-                      .member = "drop_name", .group = 4),
-                  OPT(ARG_REGION, "keep-name", "REGION", "Answer for a former member again",
-                      .member = "keep_name", .group = 4),
-                  OPT_SWITCH("trust-restarts",
-                             "Count a restarted member when a majority has answered it",
-                             .member = "trusts_restarts", .group = 3),
-                  OPT_SWITCH("no-trust-restarts",
-                             "Count it only when all other members have answered it", .group = 3),
-                  OPT_OPTIONS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
+     .args = ARGS(
+         OPERAND_NAME, OPT_SERVER,
+         OPT(ARG_REGION, "add-region", "REGION", "Add a member, and wait for its copy",
+             .member = "add_region", .group = 1),
+         OPT(ARG_REGION, "remove-region", "REGION", "Remove a member", .member = "remove_region",
+             .group = 1),
+         OPT(ARG_REGION, "drop-name", "REGION",
+             "Stop answering for a former member's signatures and ARNs", .member = "drop_name",
+             .group = 4),
+         OPT(ARG_REGION, "keep-name", "REGION", "Answer for a former member again",
+             .member = "keep_name", .group = 4),
+         OPT(ARG_TEXT, "prefix", "PREFIX", "Widen the group to a shorter prefix",
+             .member = "prefix", .group = 6),
+         OPT_SWITCH("whole-account", "Widen the group to all secrets of its account", .group = 6),
+         OPT_SWITCH("trust-restarts", "Count a restarted member when a majority has answered it",
+                    .member = "trusts_restarts", .group = 3),
+         OPT_SWITCH("no-trust-restarts", "Count it only when all other members have answered it",
+                    .group = 3),
+         OPT_OPTIONS, OPT_KEYS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
      .example = "apps --acks majority --automatic\napps --add-region ap-south-1\napps --map-key "
                 "us-east-1=alias/a,eu-west-1=alias/b",
      .run = run_update},

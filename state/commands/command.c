@@ -123,7 +123,12 @@ uint16_t command_level(enum command_type type, const ProtobufCMessage *message) 
                               directory_copy_level((const Redoubt__DirectoryCopy *)message));
     }
     if (type == COMMAND_KEY_PUT) {
-        const Redoubt__Key *key = ((const Redoubt__KeyPut *)message)->key;
+        const Redoubt__KeyPut *put = (const Redoubt__KeyPut *)message;
+        const Redoubt__Key *key = put->key;
+
+        if ((key != NULL && key->group != NULL) || put->n_aliases + put->n_grants > 0) {
+            return LEVEL_OF_GROUP_KEYS;
+        }
         return key != NULL && key->multi_region != NULL ? LEVEL_OF_MULTI_REGION_KEYS : kind->level;
     }
     if (type == COMMAND_GROUP_ORDER) {

@@ -33,7 +33,7 @@ struct apply_context {
      * generations of links get that much added. 0: they follow from what the state has alone. */
     uint64_t revisions, generations;
     const Redoubt__CopyLeave *copy_leave; /* the command's; NULL: it has none */
-    /* The failover group of the command's secret, or NULL (group_gate.h). */
+    /* The failover group of the command's secret or KMS key, or NULL (group_gate.h). */
     const Redoubt__Group *group;
     const char *signed_region; /* set with `group`: the member that the caller addressed */
 };

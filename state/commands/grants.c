@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "model/policy_principal.h"
 #include "state/commands/apply.h"
+#include "state/commands/groups/group_key_changes.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
@@ -16,8 +17,8 @@
 
 enum { OPERATIONS_MAX = 32, OPERATION_MAX = 64, UTF8_MAX = 4 };
 
-static Redoubt__Grant *state_grant(struct txn *txn, const char *account, const char *key_id,
-                                   const char *grant_id) {
+Redoubt__Grant *state_grant(struct txn *txn, const char *account, const char *key_id,
+                            const char *grant_id) {
     Redoubt__Grant *grant = NULL;
 
     CHECK(view_grant(txn_view(txn), account, key_id, grant_id, &grant) == OK);
@@ -50,7 +51,7 @@ static bool operations_are_valid(const Redoubt__Grant *grant) {
     return are_valid;
 }
 
-static bool grant_is_valid(const Redoubt__Grant *grant) {
+bool grant_is_valid(const Redoubt__Grant *grant) {
     char begin[GRANT_ID_BEGIN + 1];
     struct grant_who grantee;
     struct grant_who retiring;
@@ -165,6 +166,8 @@ void grant_create_apply(struct txn *txn, const struct apply_context *context,
     if (has_room(key, &search, result)) {
         txn_put_grant(txn, create->account, create->key_id, create->grant);
         count(txn, create->account, key, key->grants + 1);
+        group_log_key_item(txn, context, context->group,
+                           key_item_of_grant(key->id, create->grant->id));
         text_set(&result->name, create->grant->id);
     }
 }
@@ -190,39 +193,5 @@ void grant_delete_apply(struct txn *txn, const struct apply_context *context,
     }
     txn_delete_grant(txn, delete->account, delete->key_id, grant);
     count(txn, delete->account, key, key->grants - 1);
-}
-
-/* --- Deleting all grants of a key --- */
-
-enum { AT_ONCE = 5000 }; /* deleting this many grants takes about 50 ms */
-
-struct grants {
-    Redoubt__Grant *items[AT_ONCE];
-    size_t n;
-};
-
-static bool collect(void *arg, const Redoubt__Grant *grant) {
-    struct grants *grants = arg;
-
-    grants->items[grants->n++] = message_copy(&grant->base);
-    return grants->n < AT_ONCE;
-}
-
-bool grants_delete(struct txn *txn, const char *account, Redoubt__Key *key) {
-    struct grants *grants;
-    uint32_t left = key->grants;
-
-    if (left == 0) {
-        return true;
-    }
-    grants = must_calloc(1, sizeof(*grants));
-    CHECK(view_each_grant(txn_view(txn), account, key->id, "", "", collect, grants) == OK);
-    for (size_t i = 0; i < grants->n; i++) {
-        txn_delete_grant(txn, account, key->id, grants->items[i]);
-        grant_release(&grants->items[i]);
-    }
-    left = grants->n < AT_ONCE ? 0 : left - AT_ONCE;
-    free(grants);
-    count(txn, account, key, left);
-    return left == 0;
+    group_log_key_item(txn, context, context->group, key_item_of_grant(key->id, grant->id));
 }

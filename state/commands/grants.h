@@ -1,4 +1,4 @@
-/* Deletes the grants of a KMS key that is being purged. Raft thread. */
+/* Reads and checks the grants of KMS keys for other commands. Raft thread. */
 #ifndef STATE_COMMANDS_GRANTS_H
 #define STATE_COMMANDS_GRANTS_H
 
@@ -6,8 +6,10 @@
 
 #include <stdbool.h>
 
-/* Deletes a bounded number of the key's grants, so that other commands are not held up, and updates
- * the count in the key's record. Returns true if no grant is left. */
-MUSTCHECK bool grants_delete(struct txn *txn, const char *account, Redoubt__Key *key);
+/* The caller owns the result, which is NULL if there is no such grant. */
+Redoubt__Grant *state_grant(struct txn *txn, const char *account, const char *key_id,
+                            const char *grant_id);
+/* `grant` may be NULL. */
+bool grant_is_valid(const Redoubt__Grant *grant);
 
 #endif

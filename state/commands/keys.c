@@ -2,6 +2,8 @@
 #include "base/limits.h"
 #include "state/commands/apply.h"
 #include "state/commands/grants.h"
+#include "state/commands/groups/group_key_changes.h"
+#include "state/commands/key_parts.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
@@ -25,7 +27,7 @@ static bool key_is_valid(const Redoubt__Key *key) {
            key->versions[0]->has_number && key->versions[0]->has_wrapped &&
            key->versions[0]->wrapped.len > 0 && key->versions[0]->wrapped.len <= WRAPPED_MAX &&
            time_is_valid(key->has_created_ms, key->created_ms) &&
-           text_is_at_most(key->description, LIMIT_DESCRIPTION);
+           text_is_at_most(key->description, LIMIT_DESCRIPTION) && key->group == NULL;
 }
 
 void key_create_apply(struct txn *txn, const struct apply_context *context,
@@ -75,6 +77,14 @@ static bool keeps_versions(const Redoubt__Key *was, const Redoubt__Key *key) {
     return true;
 }
 
+/* Only the group's own commands change who owns a key. */
+static bool keeps_owner(const Redoubt__KeyGroup *was, const Redoubt__KeyGroup *group) {
+    return was == NULL || group == NULL
+               ? was == group
+               : was->id == group->id && was->is_released == group->is_released &&
+                     strcmp(was->home, group->home) == 0;
+}
+
 static bool may_replace(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Result *result) {
     AUTO(key_release) Redoubt__Key *was = state_key(txn, put->account, put->key->id);
 
@@ -84,7 +94,7 @@ static bool may_replace(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Re
         return false;
     }
     if (put->key->revision != put->from_revision + 1 || !keeps_versions(was, put->key) ||
-        put->key->grants != was->grants ||
+        put->key->grants != was->grants || !keeps_owner(was->group, put->key->group) ||
         (put->key->multi_region != NULL) != (was->multi_region != NULL)) {
         refuse_malformed(result);
         return false;
@@ -114,26 +124,62 @@ static bool may_create(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Res
     return true;
 }
 
-/* Copies the key's metadata into the result, without key material, tags, rotations or policy. */
+/* Copies the key's metadata into the result, without key material, tags or policy. Only a
+ * group's key keeps its latest rotation, by which the audit trail tells why it was rotated. */
 static void tell_key(const Redoubt__Key *key, Redoubt__Result *result) {
     Redoubt__Key told = *key;
 
     told.n_versions = 0;
     told.n_tags = 0;
-    told.n_rotations = 0;
+    told.n_rotations = key->group != NULL && key->n_rotations > 0 ? 1 : 0;
+    told.rotations = told.n_rotations > 0 ? &key->rotations[key->n_rotations - 1] : NULL;
     told.policy = NULL;
     result->key = message_copy(&told.base);
+}
+
+static bool parts_are_valid(const struct apply_context *context, const Redoubt__KeyPut *put) {
+    if (put->n_aliases + put->n_grants == 0) {
+        return true;
+    }
+    bool are_valid = context->level >= LEVEL_OF_GROUP_KEYS && !put->has_from_revision &&
+                     put->key->group == NULL && put->key->grants == put->n_grants;
+
+    for (size_t i = 0; are_valid && i < put->n_aliases; i++) {
+        are_valid = kms_name_is_valid(put->aliases[i]) &&
+                    strncmp(put->aliases[i], "alias/aws/", strlen("alias/aws/")) != 0;
+    }
+    for (size_t i = 0; are_valid && i < put->n_grants; i++) {
+        are_valid = grant_is_valid(put->grants[i]);
+    }
+    return are_valid;
+}
+
+static void put_parts(struct txn *txn, const Redoubt__KeyPut *put) {
+    for (size_t i = 0; i < put->n_aliases; i++) {
+        AUTO(text_release) char *present = state_alias(txn, put->account, put->aliases[i]);
+
+        if (present == NULL) {
+            txn_put_alias(txn, put->account, put->aliases[i], put->key->id);
+        }
+    }
+    for (size_t i = 0; i < put->n_grants; i++) {
+        txn_put_grant(txn, put->account, put->key->id, put->grants[i]);
+    }
 }
 
 void key_put_apply(struct txn *txn, const struct apply_context *context, const Redoubt__KeyPut *put,
                    Redoubt__Result *result) {
     if (!account_is_valid(put->account) || !kms_key_is_valid(put->key) ||
-        (put->key->multi_region != NULL && context->level < LEVEL_OF_MULTI_REGION_KEYS)) {
+        !parts_are_valid(context, put) ||
+        (put->key->multi_region != NULL && context->level < LEVEL_OF_MULTI_REGION_KEYS) ||
+        (put->key->group != NULL && context->level < LEVEL_OF_GROUP_KEYS)) {
         refuse_malformed(result);
         return;
     }
     if (put->has_from_revision ? may_replace(txn, put, result) : may_create(txn, put, result)) {
         txn_put_key(txn, put->account, put->key);
+        put_parts(txn, put);
+        group_log_key_item(txn, context, context->group, key_item_of_key(put->key->id));
         tell_key(put->key, result);
     }
 }
@@ -145,31 +191,28 @@ void key_put_apply(struct txn *txn, const struct apply_context *context, const R
  * nothing happens. A key with very many grants needs several commands. The result holds the key's
  * id once the key is deleted. */
 
-struct aliases {
-    const char *key_id;
-    char **items;
-    size_t n;
-};
+/* Deletes a bounded number of the grants, so that other commands are not held up. Returns true if
+ * that was all of them, in which case the aliases are deleted too. */
+static bool delete_parts(struct txn *txn, const struct apply_context *context, const char *account,
+                         Redoubt__Key *key) {
+    AUTO(key_parts_fini) struct key_parts parts = key_parts_read(txn, account, key);
 
-static bool collect_alias(void *arg, const char *alias, const char *key_id) {
-    struct aliases *aliases = arg;
-
-    if (strcmp(key_id, aliases->key_id) == 0) {
-        aliases->items = must_realloc(aliases->items, aliases->n + 1, sizeof(*aliases->items));
-        aliases->items[aliases->n++] = text_dup(alias);
+    for (size_t i = 0; i < parts.n_grants; i++) {
+        txn_delete_grant(txn, account, key->id, parts.grants[i]);
+        group_log_key_item(txn, context, context->group,
+                           key_item_of_grant(key->id, parts.grants[i]->id));
+    }
+    if (parts.n_grants == LIMIT_GRANTS_AT_ONCE && key->grants > LIMIT_GRANTS_AT_ONCE) {
+        key->grants -= LIMIT_GRANTS_AT_ONCE;
+        FIELD_SET(key, revision, key->revision + 1);
+        txn_put_key(txn, account, key);
+        return false;
+    }
+    for (size_t i = 0; i < parts.n_aliases; i++) {
+        txn_delete_alias(txn, account, parts.aliases[i]);
+        group_log_key_item(txn, context, context->group, key_item_of_alias(parts.aliases[i]));
     }
     return true;
-}
-
-static void delete_aliases(struct txn *txn, const char *account, const char *key_id) {
-    struct aliases aliases = {.key_id = key_id};
-
-    CHECK(view_each_alias(txn_view(txn), account, "", collect_alias, &aliases) == OK);
-    for (size_t i = 0; i < aliases.n; i++) {
-        txn_delete_alias(txn, account, aliases.items[i]);
-        free(aliases.items[i]);
-    }
-    free(aliases.items);
 }
 
 static bool is_due(const Redoubt__KeyPurge *purge, const Redoubt__Key *key) {
@@ -191,11 +234,11 @@ void key_purge_apply(struct txn *txn, const struct apply_context *context,
     if (key == NULL || !is_due(purge, key)) {
         return;
     }
-    if (!grants_delete(txn, purge->account, key)) {
+    if (!delete_parts(txn, context, purge->account, key)) {
         return; /* grants remain, so the job will propose the command again */
     }
-    delete_aliases(txn, purge->account, purge->key_id);
     txn_delete_key(txn, purge->account, purge->key_id);
+    group_log_key_item(txn, context, context->group, key_item_of_key(key->id));
     text_set(&result->name, purge->key_id);
 }
 
@@ -211,6 +254,16 @@ static bool has_room(struct txn *txn, const char *account) {
     return aliases < LIMIT_KEY_ALIASES;
 }
 
+/* An alias cannot move between a group and a region, because its row would then be wrong. */
+static bool changes_owner(struct txn *txn, const struct apply_context *context, const char *account,
+                          const char *former_id) {
+    AUTO(key_release) Redoubt__Key *former = state_key(txn, account, former_id);
+    bool is_owned = false;
+
+    CHECK(view_key_is_owned(txn_view(txn), former, &is_owned) == OK);
+    return is_owned != (context->group != NULL);
+}
+
 void alias_put_apply(struct txn *txn, const struct apply_context *context,
                      const Redoubt__AliasPut *put, Redoubt__Result *result) {
     AUTO(text_release) char *present = NULL;
@@ -223,7 +276,8 @@ void alias_put_apply(struct txn *txn, const struct apply_context *context,
     }
     present = state_alias(txn, put->account, put->alias);
     key = state_key(txn, put->account, put->key_id);
-    if (key == NULL || kms_is_scheduled(key) || (present != NULL) == put->is_new) {
+    if (key == NULL || kms_is_scheduled(key) || (present != NULL) == put->is_new ||
+        (present != NULL && changes_owner(txn, context, put->account, present))) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }
@@ -234,6 +288,7 @@ void alias_put_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     txn_put_alias(txn, put->account, put->alias, put->key_id);
+    group_log_key_item(txn, context, context->group, key_item_of_alias(put->alias));
 }
 
 /* ALIAS_DELETE deletes an alias and leaves its key unchanged. If the alias no longer exists, the
@@ -253,6 +308,7 @@ void alias_delete_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     txn_delete_alias(txn, alias->account, alias->alias);
+    group_log_key_item(txn, context, context->group, key_item_of_alias(alias->alias));
 }
 
 void key_copies_apply(struct txn *txn, const struct apply_context *context,

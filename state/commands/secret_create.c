@@ -136,7 +136,7 @@ void secret_create_apply(struct txn *txn, const struct apply_context *context,
         txn_put_value(txn, account, secret->name, version->id, create->value->sealed);
         text_set(&result->version_id, version->id);
     }
-    group_note_key(context, secret, create->signed_kms_key_id);
+    group_note_key(txn, context, secret, create->signed_kms_key_id);
     (void)group_add_replicas(context, secret, create->targets, create->n_targets);
     secret_store(txn, context, account, secret);
     for (size_t i = 0; i < create->n_targets; i++) {

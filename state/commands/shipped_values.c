@@ -22,7 +22,7 @@ bool shipped_values_are_valid(const Redoubt__Secret *secret, Redoubt__NewValue *
     }
     for (size_t i = 0; i < n; i++) {
         const Redoubt__Version *version;
-        if (!new_value_is_valid(values[i])) {
+        if (!copied_value_is_valid(values[i])) {
             return false;
         }
         version = version_find(secret, values[i]->version_id);

@@ -5,6 +5,7 @@
 #include "crypto/keyring.h"
 #include "state/commands/command.h"
 #include "storage/kms_regions.h"
+#include "storage/vault.h"
 
 #include <stdatomic.h>
 #include <string.h>
@@ -102,6 +103,23 @@ bool new_value_is_valid(const Redoubt__NewValue *value) {
            kind_is_valid(value->has_kind, value->kind) &&
            bytes_are_within(value->has_digest, &value->digest, DIGEST_MAX) &&
            sealed_is_valid(value->sealed);
+}
+
+bool copied_value_is_valid(const Redoubt__NewValue *value) {
+    if (value == NULL || value->sealed == NULL || value->sealed->n_others > LIMIT_FORMER_KEYS) {
+        return false;
+    }
+    Redoubt__Sealed first = *value->sealed;
+    Redoubt__NewValue alone = *value;
+
+    first.n_others = 0;
+    alone.sealed = &first;
+    bool is_valid = new_value_is_valid(&alone);
+
+    for (size_t i = 0; is_valid && i < value->sealed->n_others; i++) {
+        is_valid = sealed_is_valid(value->sealed->others[i]);
+    }
+    return is_valid;
 }
 
 bool reseal_is_valid(const Redoubt__Reseal *reseal) {
@@ -267,11 +285,11 @@ static bool key_versions_are_valid(const Redoubt__Key *key) {
 
     for (size_t i = 0; is_valid && i < key->n_versions; i++) {
         const Redoubt__KeyVersion *version = key->versions[i];
-        is_valid =
-            version->has_number &&
-            bytes_are_within(version->has_wrapped, &version->wrapped, WRAPPED_KEY_MAX) &&
-            (!version->has_root || version->root.len == KEYRING_ROOT_ID) &&
-            (i == 0 || key->multi_region != NULL || version->number > key->versions[i - 1]->number);
+        is_valid = version->has_number &&
+                   bytes_are_within(version->has_wrapped, &version->wrapped, WRAPPED_KEY_MAX) &&
+                   (!version->has_root || version->root.len == KEYRING_ROOT_ID) &&
+                   (i == 0 || key->multi_region != NULL || key->group != NULL ||
+                    version->number > key->versions[i - 1]->number);
     }
     for (size_t i = 0; is_valid && i < key->n_rotations; i++) {
         const Redoubt__KeyRotation *rotation = key->rotations[i];
@@ -281,8 +299,22 @@ static bool key_versions_are_valid(const Redoubt__Key *key) {
     return is_valid;
 }
 
+static bool key_group_is_valid(const Redoubt__Key *key) {
+    const Redoubt__KeyGroup *group = key->group;
+    bool is_valid =
+        key->is_customers && key->multi_region == NULL && group->has_id &&
+        region_name_is_valid(group->home) &&
+        (!group->has_pending_version || vault_key_version(key, group->pending_version) != NULL);
+
+    for (size_t i = 0; is_valid && i < key->n_rotations; i++) {
+        is_valid = vault_key_version(key, key->rotations[i]->version) != NULL;
+    }
+    return is_valid;
+}
+
 bool kms_key_is_valid(const Redoubt__Key *key) {
     return key != NULL && kms_name_is_valid(key->id) && key->has_state &&
+           (key->group == NULL || key_group_is_valid(key)) &&
            key->state >= REDOUBT__KEY_STATE__KEY_ENABLED &&
            (key->multi_region != NULL
                 ? key->state <= REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION &&

@@ -35,6 +35,8 @@ bool refs_are_valid(Redoubt__SecretRef *const *refs, size_t n);
 bool renew_item_is_valid(const Redoubt__RenewItem *item);
 /* Present, and everything a version needs is there. */
 bool new_value_is_valid(const Redoubt__NewValue *value);
+/* A value from another region may also have ciphertexts under its former keys. */
+bool copied_value_is_valid(const Redoubt__NewValue *value);
 bool reseal_is_valid(const Redoubt__Reseal *reseal);
 /* As many as the highest quota allows: what the proposer's own quota says is decided apart. */
 bool tags_are_valid(Redoubt__Tag *const *tags, size_t n);

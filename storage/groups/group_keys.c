@@ -48,8 +48,8 @@ static bool is_portable(const Redoubt__GroupConfig *config, const char *key) {
 }
 
 bool group_key_is_implied(const Redoubt__Grouped *grouped, const char *region, const char *name) {
-    return grouped->key != NULL && strcmp(grouped->key->region, region) != 0 &&
-           name == group_key_short(grouped->key->name);
+    return grouped->key != NULL && grouped->key_id == NULL &&
+           strcmp(grouped->key->region, region) != 0 && name == group_key_short(grouped->key->name);
 }
 
 bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
@@ -61,13 +61,20 @@ bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *gr
     if (*ret != NULL || key == NULL) {
         return true;
     }
-    *ret = strcmp(key->region, region) == 0
+    *ret = grouped->key_id != NULL || strcmp(key->region, region) == 0
                ? key->name
                : group_key_mapped(config, key->region, key->name, region);
     if (*ret == NULL && is_portable(config, key->name)) {
         *ret = group_key_short(key->name);
     }
     return *ret != NULL;
+}
+
+bool group_key_is_shared(const Redoubt__Grouped *grouped, const char *region) {
+    const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);
+
+    return grouped != NULL && grouped->key_id != NULL &&
+           (replica == NULL || replica->kms_key_id == NULL);
 }
 
 bool group_key_is_unconfirmed(const Redoubt__GroupConfig *config, const Redoubt__Secret *secret,

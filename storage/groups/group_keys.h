@@ -15,14 +15,18 @@ const char *group_key_mapped(const Redoubt__GroupConfig *config, const char *key
                              const char *key, const char *region);
 
 /* Sets *ret to the secret's key in `region`, or to NULL for the default key. The first of these
- * counts: the key that a caller named for that region, the group's mapping, and the alias or the
- * multi-Region id by which the secret names its key. Returns false if the secret has a customer key
- * and none of them applies. */
+ * counts: the key that a caller named for that region, a key that the group owns, the group's
+ * mapping, and the alias or the multi-Region id by which the secret names its key. Returns false if
+ * the secret has a customer key and none of them applies. */
 MUSTCHECK bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
                             const char *region, const char **ret);
 
 /* Returns true if `name`, a result of group_key_in, was neither named nor mapped for `region`. */
 bool group_key_is_implied(const Redoubt__Grouped *grouped, const char *region, const char *name);
+
+/* Returns true if the secret's key in `region` is a key that the group owns. `grouped` may be NULL.
+ */
+bool group_key_is_shared(const Redoubt__Grouped *grouped, const char *region);
 
 /* Returns true if `region` stores the secret under an alias that neither the secret nor a mapping
  * names. */

@@ -39,6 +39,10 @@ static bool begins_with(const char *text, const char *prefix) {
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
+bool prefixes_overlap(const char *a, const char *b) {
+    return begins_with(a, b) || begins_with(b, a);
+}
+
 Redoubt__Group *groups_find_secret(const Redoubt__Groups *groups, const char *account,
                                    const char *name) {
     for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
@@ -69,12 +73,12 @@ Redoubt__Group *groups_find_name(const Redoubt__Groups *groups, const char *name
 }
 
 Redoubt__Group *groups_find_overlap(const Redoubt__Groups *groups,
-                                    const Redoubt__GroupConfig *config) {
+                                    const Redoubt__GroupConfig *config, uint64_t own_id) {
     for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
         const Redoubt__GroupConfig *other = groups->items[i]->config;
-        if (strcmp(other->account, config->account) == 0 &&
-            (begins_with(other->prefix, config->prefix) ||
-             begins_with(config->prefix, other->prefix))) {
+        if (groups->items[i]->id != own_id && strcmp(other->account, config->account) == 0 &&
+            (prefixes_overlap(other->prefix, config->prefix) ||
+             (other->owns_keys && config->owns_keys))) {
             return groups->items[i];
         }
     }

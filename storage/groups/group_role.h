@@ -19,14 +19,18 @@ bool group_epochs_share_reign(const Redoubt__GroupEpoch *a, const Redoubt__Group
 bool group_is_older(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoch,
                     uint64_t version);
 
+/* Returns true if one prefix begins with the other. */
+bool prefixes_overlap(const char *a, const char *b);
+
 /* These functions return NULL if there is no match. `groups` may be NULL. */
 Redoubt__Group *groups_find_secret(const Redoubt__Groups *groups, const char *account,
                                    const char *name);
 Redoubt__Group *groups_find_id(const Redoubt__Groups *groups, uint64_t id);
 Redoubt__Group *groups_find_name(const Redoubt__Groups *groups, const char *name);
-/* Finds a group that has the name of `config`, or could have one of its secrets. */
+/* Finds a group that has the name of `config`, or could have one of its secrets or keys. The group
+ * `own_id` is found only by its name, and only if no other group is in the way. */
 Redoubt__Group *groups_find_overlap(const Redoubt__Groups *groups,
-                                    const Redoubt__GroupConfig *config);
+                                    const Redoubt__GroupConfig *config, uint64_t own_id);
 Redoubt__GroupMember *group_find_member(const Redoubt__GroupConfig *config, const char *region);
 Redoubt__GroupPeer *group_peer(const Redoubt__GroupLog *log, const char *region);
 /* `grouped` may be NULL. */

@@ -213,39 +213,52 @@ def test_moving_the_identities_needs_the_right_in_every_region_and_names_its_cal
     groups.command(site.cluster, EAST, "region", "move-home", EAST)
 
 
+def create_group_key(site, alias, refuses=()):
+    """Returns the ARNs of a key that has joined the group, by member."""
+    primary = groups.show(site.cluster, EAST)["primary"]
+    arn = site.key(primary, alias, refuses)
+    groups.command(site.cluster, primary, "failover-group", "update", groups.GROUP, "--add-key", arn)
+    return {region: arn.replace(primary, region) for region in REGIONS}
+
+
 class Round:
     """A random user, and a secret under keys that refuse this user in some or all regions.
 
-    The model is independent of the server: `opens` has the regions whose key lets the user decrypt."""
+    The model is independent of the server: `opens` has the regions whose key lets the user decrypt. With `shares_key`, a secret of the group is
+    under one key of that group, so a refusal for any member's ARN of the key holds in all members."""
 
-    def __init__(self, site, rng, open_keys):
+    def __init__(self, site, rng, open_keys, shares_key):
         self.site, self.rng, self.open_keys = site, rng, open_keys
         self.user, self.is_grouped = site.user(SECRETS), rng.random() < 0.6
         self.name, alias = f"{'app' if self.is_grouped else 'plain'}/random-{next(NUMBERS)}", f"alias/random-{next(NUMBERS)}"
         ways = ["no allow", "deny", "key policy", "writes only", *(["allow"] * 3 if rng.random() < 0.5 else [])]
         self.ways = {region: rng.choice(ways) for region in REGIONS}
+        self.has_group_key = shares_key and self.is_grouped
         self.scope = rng.choice([REGIONS, REGIONS, rng.sample(REGIONS, 2), rng.sample(REGIONS, 1)])
         self.statements = [rng.choice([allow("secretsmanager:*", [f"arn:aws:secretsmanager:{region}:*" for region in self.scope]),
                                        allow("secretsmanager:*", Condition={"StringEquals": {"aws:RequestedRegion": self.scope}})]),
-                           allow("kms:*", list(open_keys.values()))]
+                           allow("kms:*", open_keys)]
+        shared = create_group_key(site, alias, [self.user] if "key policy" in self.ways.values() else []) if self.has_group_key else None
         for region, way in self.ways.items():
-            key = site.key(region, alias, refuses=[self.user] if way == "key policy" else [])
+            key = shared[region] if shared else site.key(region, alias, refuses=[self.user] if way == "key policy" else [])
             self.statements += {"no allow": [], "writes only": [allow(WRITE_KEY[:2], key)],
                                 "deny": [allow("kms:*", key), deny("kms:Decrypt", key)]}.get(way, [allow("kms:*", key)])
         replicas = [] if self.is_grouped else rng.sample([WEST, EUROPE], rng.randrange(3))
         self.holders = REGIONS if self.is_grouped else [EAST, *replicas]
         self.opens = {region for region in self.holders if self.ways[region] == "allow"}
+        if shared and {"deny", "key policy"} & set(self.ways.values()):
+            self.opens = set()
         more = {"AddReplicaRegions": [{"Region": region, "KmsKeyId": alias} for region in replicas]} if replicas else {}
         self.version = site.secret(self.name, KmsKeyId=alias, **more)
         site.grant(self.user, *self.statements)
         self.history = []
 
     def __repr__(self):
-        return f"REDOUBT_SEED={SEED} {self.name}: keys {self.ways}, calls {self.history}, policy {json.dumps(self.statements)}"
+        return f"REDOUBT_SEED={SEED} {self.name}: keys {self.ways} ({self.has_group_key=}), calls {self.history}, {json.dumps(self.statements)}"
 
     def call_at_random(self):
         rng, region = self.rng, self.rng.choice(REGIONS)
-        key = rng.choice(["alias/open", "alias/aws/secretsmanager"])
+        key = rng.choice(["alias/open", "alias/open-in-group", "alias/aws/secretsmanager"])
         operation, members = rng.choice([
             ("ReplicateSecretToRegions", {"AddReplicaRegions": [{"Region": region}], "ForceOverwriteReplicaSecret": True}),
             ("ReplicateSecretToRegions", {"AddReplicaRegions": [{"Region": region, "KmsKeyId": key}]}),
@@ -280,10 +293,11 @@ class Round:
 def test_random_calls_never_give_a_refused_caller_the_value(site):
     print(f"REDOUBT_SEED={SEED}")
     rng, seen = random.Random(SEED), collections.Counter()
-    open_keys = {region: site.key(region, "alias/open") for region in REGIONS}
+    open_keys = [*(site.key(region, "alias/open") for region in REGIONS), *create_group_key(site, "alias/open-in-group").values()]
     for number in range(150 if IS_LONG else 24):
-        one = Round(site, rng, open_keys)
+        one = Round(site, rng, open_keys, shares_key=number % 2 == 1)
         seen["obtained" if one.check() else "refused"] += 1
+        seen["group key"] += one.has_group_key
         for _ in range(5):
             seen[one.call_at_random()] += 1
             one.check()
@@ -291,7 +305,7 @@ def test_random_calls_never_give_a_refused_caller_the_value(site):
             groups.switchover(site.cluster, rng.choice(REGIONS))
             one.check()
     groups.switchover(site.cluster, EAST)
-    assert seen["obtained"] and seen["refused"] and seen["UpdateSecret", "ok"] and seen["ReplicateSecretToRegions", DENIED], seen
+    assert all(seen[case] for case in ("obtained", "refused", "group key", ("UpdateSecret", "ok"), ("ReplicateSecretToRegions", DENIED))), seen
 
 
 def test_the_loss_of_a_region_changes_no_decision_of_its_keys(site):

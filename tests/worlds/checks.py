@@ -62,8 +62,9 @@ def check_other_services(world, node):
         check_call(world, "identity-writes", max(began + WRITES_SECONDS, world.nemesis.last_cure + RETURN_SECONDS), client, "iam:TagUser",
                    UserName="reader", **{"Tags.member.1.Key": "checked", "Tags.member.1.Value": token()})
     has_failed = any(violation.check == "key-calls" for violation in world.violations)
-    if world.plan.mode == "automatic" and {"shared_keys", "local_keys"} & set(world.plan.workloads) and not has_failed:
-        check_call(world, "key-calls", began + RETURN_SECONDS, client, "kms:ListAliases")
+    if world.plan.mode == "automatic" and world.plan.takes_keys and not has_failed:
+        for action in ("kms:ListAliases", "kms:CreateKey"):
+            check_call(world, "key-calls", max(began + WRITES_SECONDS, world.nemesis.last_cure + RETURN_SECONDS), client, action)
 
 
 def check_facts(world, nodes):

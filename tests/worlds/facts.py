@@ -26,7 +26,7 @@ def policy(effect, *actions, **more):
 
 class Fact:
     subject = ""  # "secret" or "identity"
-    is_keyed = False  # true for a secret under a customer key
+    is_keyed = False  # true for a secret under an alias that names another key in each region
     spreads_late = False  # true after a change that a region may acknowledge while it is cut off
     acknowledged_by = None  # the node that has acknowledged such a change
     is_read_at_once = True  # observe() sends a single request

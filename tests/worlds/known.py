@@ -21,20 +21,11 @@ class Known:
 # The first row that fits explains a violation, so the narrower rows come first.
 KNOWN = [
     Known("not-current", "A member that is cut off does not tell balancers.",
-          "current", "", (24, 14)),
-    Known("key-calls", "KMS calls fail while the region for which they are signed is away.",
-          "key-calls", "signing-region-away", (24, 46)),
-    Known("wrong-clock", "A member passes on the refusals of a signing region whose clock is wrong.",
-          "secret-kept identity-kept", "unanswered during-clock signing-region-away", (46, 69)),
-    Known("wrong-clock-node", "A member forwards KMS calls to a node of the signing region whose clock is wrong, and passes on its refusals.",
-          "key-calls", "during-clock", (1790,)),
+          "current", "", (14, 7)),
     Known("started-alone", "A region that has lost its group, and starts without reaching any member, serves clients as if it had no group.",
           "secret-kept identity-kept", "started-alone wrong-state", (1130,)),
-
-    Known("local-key-secret", "A secret under a key that too few members have does not fail over, and keeps a new member out.",
-          "secret-kept replacement", "local-key keyed|during-destroy keyed|!wrong-state", (45, 108)),
-    Known("lost-key", "A member that has gone back to before a key never gets that key again.",
-          "writes secret-kept replacement", "before-key keyed|impaired keyed|!wrong-state", (26, 86)),
+    Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
+          "writes secret-kept replacement", "before-key keyed|impaired keyed|!wrong-state", (68, 108)),
 ]
 
 

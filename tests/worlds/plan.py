@@ -8,7 +8,7 @@ import random
 REGIONS = ("us-east-1", "us-west-2", "eu-west-1", "ap-south-1", "sa-east-1")
 OPTIONS = {"automatic": ("--acks", "majority", "--automatic"), "majority": ("--acks", "majority"), "acks-1": ()}
 # The share of the worlds that have each workload, and each kind of fault.
-WORKLOADS = {"values": 1, "users": 0.75, "roles": 0.3, "shared_keys": 0.35, "local_keys": 0.25, "rotation": 0.25, "pages": 0.2, "feed": 0.2,
+WORKLOADS = {"values": 1, "users": 0.75, "roles": 0.3, "shared_keys": 0.35, "local_keys": 0.5, "rotation": 0.25, "pages": 0.2, "feed": 0.2,
              "replicas": 0.25, "outside_replicas": 0.1, "adopted": 0.3}
 FAULTS = {"isolate": 0.7, "cut": 0.35, "kill": 0.5, "power_cut": 0.15, "pause": 0.25, "disk": 0.2, "clock": 0.15, "order": 0.3,
           "snapshot": 0.25, "restore": 0.15, "rebuild": 0.2, "replace": 0.12}
@@ -27,6 +27,8 @@ class Plan:
     workloads: list[str]
     faults: list[str]
     n_steps: int
+    takes_keys: bool  # the group owns the new KMS keys
+    widens: bool  # the administrator widens the prefix to "app" while the faults strike
     has_ambushes: bool  # faults strike a region just after it has taken something over
 
     @property
@@ -46,4 +48,4 @@ def choose(seed: int, rng: random.Random) -> Plan:
                 mode=rng.choices(list(OPTIONS), (8, 1, 1))[0], prefix=rng.choice(("app/", "app/", "")),
                 signing_region=rng.choice((members[0], *members)), balancer=rng.choice(("round-robin", "round-robin", "first-ready")),
                 delay=rng.choice((0.001, 0.01, 0.04)), workloads=workloads, faults=faults, n_steps=rng.randint(6, 14),
-                has_ambushes=seed % 7 == 0)
+                takes_keys=seed % 4 != 0, widens=seed % 5 == 0, has_ambushes=seed % 7 == 0)

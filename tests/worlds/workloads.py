@@ -1,9 +1,11 @@
 """The work of a world's clients. Each workload is a function that a thread of its own calls again and again."""
 import itertools
+import json
 import time
 
 from cluster import ACCOUNT
-from facts import CANARY, MISSING, REFUSED, Abandoned, Access, Fact, Secret, policy, token
+from facts import ALLOWED, CANARY, MISSING, REFUSED, Abandoned, Access, Fact, Secret, policy, token
+from groups import GROUP
 
 READ = policy("Allow", "secretsmanager:GetSecretValue")
 DENY = policy("Deny", "*")
@@ -71,6 +73,17 @@ def replicas(world):
     client.call("DeleteSecret", SecretId=name, ForceDeleteWithoutRecovery=True)
 
 
+def widening(world):
+    """Widens the prefix from "app/" to "app". Secrets under the new prefix must then be as safe as the others."""
+    rest(world, 15)
+    node = world.balancer.choose()
+    if node is None or not world.plan.has_majority_acks:
+        raise Abandoned
+    if world.deployment.run(node, "failover-group", "update", GROUP, "--prefix", "app").returncode == 0:
+        while True:
+            rewrite(world, Secret(world, new_name("apple")).create(), 12)
+
+
 # ---- identities ----
 
 def create_user(world, name):
@@ -117,11 +130,10 @@ def roles(world):
 
 # ---- KMS keys ----
 
-def use_key(world, secret, key):
+def use_key(world, secret, key, n_rounds=4):
     """Writes a secret under a customer key. The reader, who has no right to any key, must never get a value."""
-    secret.is_keyed = True
     secret.create(KmsKeyId=key)
-    for _ in range(4):
+    for _ in range(n_rounds):
         rewrite(world, secret, 3)
         answer = world.reader.call("GetSecretValue", SecretId=secret.id)
         if answer.is_ok:
@@ -130,7 +142,6 @@ def use_key(world, secret, key):
 
 def create_key(world, secret, region, **members):
     key = secret.call("kms:CreateKey", client=world.client.but(region=region), **members)["KeyMetadata"]["Arn"]
-    world.last_key_time = time.monotonic()
     if world.rng.random() < 0.3:
         client = world.client.but(region=region)
         grant = secret.call("kms:CreateGrant", client=client, KeyId=key, GranteePrincipal=f"arn:aws:iam::{ACCOUNT}:user/reader",
@@ -142,26 +153,92 @@ def create_key(world, secret, region, **members):
 def shared_keys(world):
     """Gives every region a key for a secret, as the manual asks. The keys have one alias, or are replicas of a multi-Region key."""
     secret, home = Secret(world, new_name("app/keyed")), world.plan.signing_region
-    if world.rng.random() < 0.5:
-        key = "alias/" + secret.name
+    if world.rng.random() < 0.5 and not world.plan.takes_keys:
+        secret.is_keyed, key = True, "alias/" + secret.name
         for region in world.deployment.regions:
             secret.call("kms:CreateAlias", done_if=["AlreadyExistsException"], client=world.client.but(region=region), AliasName=key,
                         TargetKeyId=create_key(world, secret, region))
+            world.last_key_time = time.monotonic()
     else:
         key = create_key(world, secret, home, MultiRegion=True)
         for region in [region for region in world.deployment.regions if region != home]:
             secret.call("kms:ReplicateKey", done_if=["AlreadyExistsException"], KeyId=key, ReplicaRegion=region)
             secret.call("kms:Encrypt", client=world.client.but(region=region), KeyId=key.replace(home, region), Plaintext="AA==")
-            world.last_key_time = time.monotonic()
     use_key(world, secret, key)
+
+
+class Ciphertext(Fact):
+    """Whether something that a key has encrypted can be decrypted."""
+
+    subject = "secret"
+
+    def __init__(self, world, name, key):
+        super().__init__(world, name, MISSING)
+        self.blob = None
+        self.states.append("decrypts")
+        self.blob = self.call("kms:Encrypt", KeyId=key, Plaintext="AA==")["CiphertextBlob"]
+        self.acknowledged = 1
+
+    def observe(self, client):
+        if self.blob is None:
+            return MISSING, None
+        answer = client.call("kms:Decrypt", CiphertextBlob=self.blob)
+        return "decrypts" if answer.is_ok else None if answer.is_unavailable else MISSING, answer.region
+
+
+class KeyAccess(Fact):
+    """Whether the reader may use the key of a secret."""
+
+    subject = "identity"
+
+    def __init__(self, world, secret):
+        super().__init__(world, f"{secret.name}/access", REFUSED)
+        self.secret = secret
+
+    def observe(self, client):
+        answer = client.but(**self.world.reader_credentials).call("GetSecretValue", SecretId=self.secret.name)
+        return None if answer.is_unavailable else ALLOWED if answer.is_ok else REFUSED, answer.region
+
+
+def disable_key(world, secret, key):
+    secret.change(REFUSED, "kms:DisableKey", KeyId=key)
+    if secret.n_tries == 1:  # a try without an answer may still be on its way
+        rest(world, 4)
+        secret.change(secret.states[-2], "kms:EnableKey", KeyId=key)
+
+
+def rotate_key(world, secret, key):
+    for _ in range(3):
+        Ciphertext(world, new_name("ciphertext"), key)
+        world.client.call("kms:RotateKeyOnDemand", KeyId=key)
+        rest(world, 0.2)
+    secret.put()
+
+
+def withdraw_grant(world, secret, key):
+    access, reader = KeyAccess(world, secret), f"arn:aws:iam::{ACCOUNT}:user/reader"
+    grant = access.change(ALLOWED, "kms:CreateGrant", KeyId=key, GranteePrincipal=reader, Operations=["Decrypt"])
+    rest(world, 3)
+    if access.n_tries == 1 and world.rng.random() < 0.5:
+        access.change(REFUSED, "kms:RetireGrant", done_if=["NotFoundException"], GrantToken=grant["GrantToken"])
+    else:
+        statements = [{"Effect": "Allow", "Action": "kms:*", "Resource": "*", **ANYBODY},
+                      {"Effect": "Deny", "Action": "kms:*", "Resource": "*", "Principal": {"AWS": reader}}]
+        access.change(REFUSED, "kms:PutKeyPolicy", KeyId=key, Policy=json.dumps({"Version": "2012-10-17", "Statement": statements}))
 
 
 def local_keys(world):
-    """Does what every example for Terraform does: it creates one key, and names it in CreateSecret."""
+    """Does what every example for Terraform does: it creates one key, and names it in CreateSecret. A majority group that does not take
+    the key must refuse the secret. With --acks 1 such a secret stays in one region, as the manual says."""
+    if not world.plan.takes_keys and not world.plan.has_majority_acks:
+        raise Abandoned
     secret = Secret(world, new_name("app/keyed"))
-    key = create_key(world, secret, world.plan.signing_region)
-    world.circumstances.add("local-key")
-    use_key(world, secret, key)
+    key = name = create_key(world, secret, world.plan.signing_region)
+    if world.plan.takes_keys and world.rng.random() < 0.5:
+        name = "alias/" + secret.name
+        secret.call("kms:CreateAlias", done_if=["AlreadyExistsException"], AliasName=name, TargetKeyId=key)
+    use_key(world, secret, name, n_rounds=1)
+    world.rng.choice((disable_key, rotate_key, withdraw_grant))(world, secret, key)
 
 
 # ---- rotation ----

@@ -132,15 +132,18 @@ class World:
             self.before_group = time.monotonic()
         time.sleep(0.1)
         groups.command(deployment, deployment.members[0], "failover-group", "create", groups.GROUP, "--regions", ",".join(deployment.members),
-                       *(["--prefix", self.plan.prefix] if self.plan.prefix else []), *plan.OPTIONS[self.plan.mode])
+                       *(["--prefix", self.plan.prefix] if self.plan.prefix else []), *plan.OPTIONS[self.plan.mode],
+                       "--take-keys" if self.plan.takes_keys else "--no-take-keys")
         reader = workloads.create_user(self, "reader")
         reader.call("CreateSecret", Name=CANARY, SecretString=VALUE_MARK, ClientRequestToken=token())
         reader.call("iam:PutUserPolicy", UserName="reader", PolicyName="assume", PolicyDocument=workloads.policy("Allow", "sts:AssumeRole"))
-        self.reader = self.client.but(**reader.credentials)
+        self.reader, self.reader_credentials = self.client.but(**reader.credentials), reader.credentials
         if "snapshot" in self.plan.faults:
             self.nemesis.take_snapshot()
         for name in self.plan.workloads:
             self.spawn(getattr(workloads, name), self)
+        if self.plan.widens and self.plan.prefix:
+            self.spawn(workloads.widening, self)
         self.spawn(checks.read_at_random, self)
         self.nemesis.last_change = time.monotonic()
         self.check()

@@ -10,6 +10,7 @@
 #include "state/commands/state.h"
 #include "storage/groups/group_functions.h"
 #include "storage/groups/group_keys.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/kms_regions.h"
 #include "storage/vault.h"
 
@@ -22,6 +23,7 @@ enum {
     /* The distinct keys, and as many functions, that are checked in advance. A secret whose key is
      * not among them still shows up as a failure of the first copy. */
     NEEDS_MAX = 256,
+    ALIASES_MAX = 1024, /* so many aliases of the group's keys fit into a request */
     /* A check reads every secret under the prefix. The primary's check and the others' must both
      * fit into one request. */
     CHECK_MS = LIMIT_ADMIN_MS / 2 - LIMIT_PEER_CONNECT_MS,
@@ -29,7 +31,8 @@ enum {
 
 /* `document` is the group's configuration, and `region` is its primary. `needs` is a second
  * configuration, whose mappings list what the primary's secrets use. The first name of such a
- * mapping is the primary's, and one of the following names must exist in the member. */
+ * mapping is the primary's, and one of the following names must exist in the member. The
+ * `kept_names` of `needs` are the aliases of the group's own keys, as "KEY_ID=alias/NAME". */
 #define IN(X)                                                                                      \
     IN_ID(X, id, F_NONE)                                                                           \
     IN_REGION(X, F_REQ) IN_DOCUMENT(X) IN_TEXT(X, needs, F_UNTOLD, LIMIT_IDENTITY_DOCUMENT)
@@ -52,7 +55,8 @@ OP_OUT(OUT)
 struct member_check {
     struct task *task;
     struct out out;
-    Redoubt__GroupConfig needs; /* collected if this region is the primary */
+    Redoubt__GroupConfig needs;    /* collected if this region is the primary */
+    const Redoubt__Group *present; /* NULL unless this region is a member already */
     char after[LIMIT_NAME + 1];
     unsigned scanned;
     size_t next_function;
@@ -193,6 +197,37 @@ static bool has_chosen_key(struct member_check *check, const Redoubt__Secret *se
     return has_key;
 }
 
+/* Returns true if the group owns the key, or is about to. `key_id` may be NULL. */
+static bool is_group_key(struct member_check *check, const char *key_id) {
+    const struct group_checks *checks = check->task->work;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    const enum errc code = view_owned_key(check->task->view, check->present, key_id, &key);
+    bool is_found = key != NULL;
+
+    check->code = check->code == OK ? code : check->code;
+    for (size_t i = 0; !is_found && i < checks->n_new_keys; i++) {
+        is_found = texts_are_equal(checks->new_keys[i], key_id);
+    }
+    return is_found;
+}
+
+static bool need_alias(void *arg, const char *alias, const char *key_id) {
+    struct member_check *check = arg;
+
+    if (!is_group_key(check, key_id)) {
+        return check->code == OK;
+    }
+    if (check->needs.n_kept_names == ALIASES_MAX) {
+        check->out.is_partial = op_bool(true);
+        return false;
+    }
+    char *pair = arena_printf(check->task->arena, "%s=%s", key_id, alias);
+
+    check->needs.kept_names[check->needs.n_kept_names] = pair;
+    check->needs.n_kept_names += pair != NULL ? 1 : 0;
+    return pair != NULL;
+}
+
 static void need_key(struct member_check *check, const Redoubt__Secret *secret,
                      const char *region) {
     const struct task *task = check->task;
@@ -201,7 +236,9 @@ static void need_key(struct member_check *check, const Redoubt__Secret *secret,
     struct alias_search search = {.task = task};
 
     if (key == NULL || is_listed(check->needs.keys, check->needs.n_keys, region, key) ||
-        has_chosen_key(check, secret, region)) {
+        has_chosen_key(check, secret, region) ||
+        (secret->group != NULL && secret->group->key_id != NULL) ||
+        (checks->config->owns_keys && is_group_key(check, key_id_of(check, key)))) {
         return;
     }
     search.need = need_new(check, check->needs.keys, &check->needs.n_keys, region, key);
@@ -303,6 +340,12 @@ static void check_current_key(struct member_check *check, const Redoubt__Secret 
     }
 }
 
+static bool has_secret_already(const struct member_check *check, const Redoubt__Secret *secret,
+                               const char *region) {
+    return secret->group != NULL && check->present != NULL &&
+           group_find_member(check->present->config, region) != NULL;
+}
+
 static bool check_secret(void *arg, const Redoubt__Secret *secret) {
     struct member_check *check = arg;
     const struct group_checks *checks = check->task->work;
@@ -315,7 +358,7 @@ static bool check_secret(void *arg, const Redoubt__Secret *secret) {
         for (size_t i = 0; i < checks->config->n_members; i++) {
             const char *region = checks->config->members[i]->region;
 
-            if (is_checked(checks, region)) {
+            if (is_checked(checks, region) && !has_secret_already(check, secret, region)) {
                 need_key(check, secret, region);
                 need_function(check, secret->rotation, region);
             }
@@ -355,10 +398,26 @@ static void check_key(struct member_check *check, const Redoubt__GroupMapping *n
         }
     }
     OBJECT(check,
-           "Secrets in %s use the KMS key %s, and %s has no enabled key %s%s. %s with --map-key.",
+           "Secrets in %s use the KMS key %s, and %s has no enabled key %s%s. %s with --map-key, "
+           "or add the key to the group with --add-key.",
            checks->primary, need->names[0]->name, need->names[0]->region,
            need->n_names > 1 ? "named " : "for them", need->n_names > 1 ? need->names[1]->name : "",
            need->n_names > 1 ? "Create that key, or map another one" : "Map a key of that region");
+}
+
+static void check_alias(struct member_check *check, const char *pair) {
+    const struct group_checks *checks = check->task->work;
+    const char *here = check->task->service->region;
+    const size_t id_len = strcspn(pair, "=");
+    const char *alias = pair[id_len] != '\0' ? pair + id_len + 1 : "alias/";
+    const char *key_id = key_id_of(check, alias);
+
+    if (key_id != NULL && (strlen(key_id) != id_len || strncmp(key_id, pair, id_len) != 0)) {
+        OBJECT(check,
+               "The group would give %s the alias %s of %s, but %s has that alias for a key of its "
+               "own. Delete one of the two aliases.",
+               here, alias, checks->primary, here);
+    }
 }
 
 static task_fn probe_next_function;
@@ -401,8 +460,8 @@ static enum errc scan_secrets(struct task *task) {
 
     memcpy(after, check->after, sizeof(after));
     check->scanned = 0;
-    const enum errc code = view_each_prefixed(task->view, checks->config->account,
-                                              checks->config->prefix, after, check_secret, check);
+    enum errc code = view_each_prefixed(task->view, checks->config->account, checks->config->prefix,
+                                        after, check_secret, check);
     if (code == OK && check->code == OK && check->scanned == LIMIT_LIST_SCAN) {
         return task_pause(task, 0, scan_secrets);
     }
@@ -410,6 +469,12 @@ static enum errc scan_secrets(struct task *task) {
         if (is_needed_here(task, checks->needs->keys[i])) {
             check_key(check, checks->needs->keys[i]);
         }
+    }
+    for (size_t i = 0; i < checks->needs->n_kept_names; i++) {
+        check_alias(check, checks->needs->kept_names[i]);
+    }
+    if (code == OK && is_primary(task) && checks->config->owns_keys) {
+        code = view_each_alias(task->view, checks->config->account, "", need_alias, check);
     }
     if (code != OK || check->code != OK) {
         return code != OK ? code : check->code;
@@ -429,6 +494,10 @@ static bool is_repetition(struct task *task, const Redoubt__Group *other) {
     for (size_t i = 0; is_equal && i < wanted.n_members; i++) {
         is_equal = group_find_member(other->config, wanted.members[i]->region) != NULL;
     }
+    if (!wanted.has_takes_keys) { /* the earlier run may have chosen the default */
+        wanted.has_takes_keys = wanted.takes_keys = other->config->takes_keys;
+    }
+    wanted.has_owns_keys = wanted.owns_keys = wanted.owns_keys || other->config->owns_keys;
     wanted.members = other->config->members;
     wanted.version = other->config->version;
     wanted.created_ms = other->config->created_ms;
@@ -443,7 +512,7 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
     struct task *task = check->task;
     const struct group_checks *checks = task->work;
     const char *here = task->service->region;
-    const Redoubt__Group *other = groups_find_overlap(groups, checks->config);
+    const Redoubt__Group *other = groups_find_overlap(groups, checks->config, checks->id);
 
     if (task_status(task)->level < LEVEL_OF_GROUPS) {
         OBJECT(check,
@@ -463,6 +532,12 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
                other->config->name);
     } else if (other != NULL && is_repetition(task, other)) {
         check->out.id = arena_printf(task->arena, "%016" PRIx64, other->id);
+    } else if (other != NULL && other->id != checks->id && checks->config->owns_keys &&
+               strcmp(other->config->name, checks->config->name) != 0 &&
+               !prefixes_overlap(other->config->prefix, checks->config->prefix)) {
+        OBJECT(check,
+               "The group %s of %s owns KMS keys of account %s, which only one group can do.",
+               other->config->name, here, other->config->account);
     } else if (other != NULL && other->id != checks->id) {
         OBJECT(check,
                "The group overlaps the group %s of %s (account %s, prefix \"%s\"). Choose another "
@@ -487,11 +562,15 @@ static enum errc check_here(struct task *task, task_fn *then) {
                                    .out = {.count = op_int(0),
                                            .secrets = op_int(0),
                                            .level = op_int(task_status(task)->level)},
+                                   .present = groups_find_id(groups, checks->id),
                                    .then = then};
     redoubt__group_config__init(&check->needs);
     check->needs.keys = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
     check->needs.functions = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
-    code = admin_list_new(task, &check->out.obstacles, &group_obstacle_shape, OBSTACLES_MAX);
+    check->needs.kept_names = arena_alloc(task->arena, ALIASES_MAX * sizeof(char *));
+    code = task->arena->failed
+               ? ERR_NO_MEMORY
+               : admin_list_new(task, &check->out.obstacles, &group_obstacle_shape, OBSTACLES_MAX);
     if (code != OK) {
         return code;
     }
@@ -588,9 +667,22 @@ const char *group_level_obstacle(struct task *task, const char *region) {
 }
 
 static void collect_member(struct task *task, const char *region, const struct out *out) {
-    const struct group_checks *checks = task->work;
+    struct group_checks *checks = task->work;
 
     collect(task, out);
+    if (checks->lowest_level == 0 || out->level.value < checks->lowest_level) {
+        checks->lowest_level = out->level.value > 0 ? out->level.value : LEVEL_OF_GROUPS;
+    }
+    if ((checks->config->owns_keys || checks->config->is_widened || checks->adopts) &&
+        out->level.value < LEVEL_OF_GROUP_KEYS) {
+        collect_failure(
+            task, region,
+            arena_printf(task->arena,
+                         "%s is below level %d, which a group needs in every member in order "
+                         "to own KMS keys or to widen its prefix. Upgrade that region, and run "
+                         "`redoubt node raise-level` in it.",
+                         region, LEVEL_OF_GROUP_KEYS));
+    }
     if (group_options_are_used(checks->config) && out->level.value < LEVEL_OF_MAJORITIES) {
         collect_failure(task, region, group_level_obstacle(task, region));
     }

@@ -1,4 +1,4 @@
-/* Finds the obstacles to a new failover group, or to a new member of a group.
+/* Finds the obstacles to a new failover group, or to a group's new member, prefix or KMS keys.
  *
  * The primary is checked first. It lists the KMS keys and rotation functions that its secrets use.
  * The other members then check in parallel that they have these, and that no name clashes. */
@@ -22,7 +22,12 @@ struct group_checks {
     Redoubt__GroupConfig *config;
     const char *primary;
     const char *newcomer; /* the member that is added to a group; NULL for a new group */
+    bool adopts;          /* the group gets keys or a wider prefix, so every member is checked */
+    char
+        *new_keys[LIMIT_GROUP_NEW_KEYS]; /* the ids of this region's KMS keys that join the group */
+    size_t n_new_keys;
 
+    int64_t lowest_level;        /* the lowest level among the checked members */
     struct shape_list obstacles; /* Each member contributes only its first obstacles. */
     int64_t n_obstacles;
     int64_t n_secrets; /* under the prefix, in the primary */

@@ -3,6 +3,7 @@
 #include "api/admin/groups/group_mappings.h"
 #include "api/admin/groups/group_names.h"
 #include "api/admin/groups/group_options.h"
+#include "api/admin/groups/group_scope.h"
 #include "api/admin_effects.h"
 #include "model/secret_id.h"
 #include "state/commands/groups/group_valid.h"
@@ -16,9 +17,10 @@ enum {
 /* `regions` is "A,B,C". group_mappings.h describes the mappings. */
 #define MAPPINGS_IN(X)                                                                             \
     IN_TEXT(X, keys, F_NONE, MAPPINGS_TEXT) IN_TEXT(X, functions, F_NONE, MAPPINGS_TEXT)
-#define NEW_IN(X)                                                                                  \
-    IN_TEXT(X, regions, F_REQ, GROUP_REGIONS_TEXT)                                                 \
-    IN_ACCOUNT(X) IN_TEXT(X, prefix, F_NONE, LIMIT_NAME)
+#define NEW_IN(X)   IN_TEXT(X, regions, F_REQ, GROUP_REGIONS_TEXT) IN_ACCOUNT(X)
+#define SCOPE_IN(X) IN_TEXT(X, prefix, F_NONE, LIMIT_NAME) GROUP_KEYS_IN(X)
+/* An update keeps the prefix if `prefix` is empty, unless `whole_account` is set. */
+#define WIDEN_IN(X) OP_PLAIN(X, BOOL, whole_account, "whole_account")
 #define MEMBER_IN(X)                                                                               \
     IN_TEXT(X, add_region, F_NONE, LIMIT_REGION_NAME)                                              \
     IN_TEXT(X, remove_region, F_NONE, LIMIT_REGION_NAME)
@@ -28,12 +30,14 @@ enum {
 #define RESTARTS_IN(X)                                                                             \
     X(BOOL, trusts_restarts, "trusts_restarts", F_KEEPS_FALSE, 0, SHAPE_NO_MAX, NULL)
 #define CREATE_IN(X)                                                                               \
-    IN_GROUP(X, F_REQ) NEW_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
+    IN_GROUP(X, F_REQ) NEW_IN(X) SCOPE_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
 #define UPDATE_IN(X)                                                                               \
     IN_GROUP(X, F_REQ)                                                                             \
-    MEMBER_IN(X) NAMES_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) RESTARTS_IN(X) IN_HOW(X, F_NONE)
+    MEMBER_IN(X)                                                                                   \
+    NAMES_IN(X)                                                                                    \
+    MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) RESTARTS_IN(X) IN_HOW(X, F_NONE) SCOPE_IN(X) WIDEN_IN(X)
 #define DELETE_IN(X) IN_GROUP(X, F_REQ) IN_FORCE(X)
-#define IN(X)        CREATE_IN(X) MEMBER_IN(X) NAMES_IN(X) RESTARTS_IN(X) IN_FORCE(X)
+#define IN(X)        CREATE_IN(X) MEMBER_IN(X) NAMES_IN(X) RESTARTS_IN(X) WIDEN_IN(X) IN_FORCE(X)
 DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(create, CREATE_IN)
 OP_IN_SUBSET(update, UPDATE_IN)
@@ -131,8 +135,9 @@ static struct group_options_in options_of(const struct in *in) {
 static enum errc complete_config(struct task *task, Redoubt__GroupConfig *config) {
     const struct in *in = task->in;
     const struct group_options_in options = options_of(in);
-    const enum errc code = group_mappings_merge(task, config, in->keys, in->functions);
+    enum errc code = group_mappings_merge(task, config, in->keys, in->functions);
 
+    code = code == OK ? group_scope_set_keys(task, task->work, in->takes_keys, in->add_keys) : code;
     return code == OK ? group_options_apply(&options, task->arena, config, task->err) : code;
 }
 
@@ -185,11 +190,16 @@ static enum errc poll_majority(struct task *task) {
 
 /* --- Committing a configuration --- */
 
+static bool widens(const struct in *in) {
+    return in->prefix[0] != '\0' || in->whole_account.value;
+}
+
 /* `in` must be an update. A removed member may have been the only one besides the primary that has
  * some writes. */
 static bool changes_majority(const struct in *in, const Redoubt__GroupConfig *config) {
     return strcmp(in->acks, "majority") == 0 ||
-           (in->remove_region[0] != '\0' && config->acks_majority);
+           (config->acks_majority && (in->remove_region[0] != '\0' || in->add_keys[0] != '\0' ||
+                                      in->takes_keys.present || widens(in)));
 }
 
 static enum errc reply_changed(struct task *task) {
@@ -223,7 +233,7 @@ static struct str_list list_turned_off(struct task *task) {
 }
 
 static enum errc commit_config(struct task *task) {
-    const struct group_checks *checks = task->work;
+    struct group_checks *checks = task->work;
     const struct group_obstacle *first = checks->obstacles.items;
     Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
 
@@ -258,6 +268,9 @@ static enum errc commit_config(struct task *task) {
         world_random(task->service->world, &order.id, sizeof(order.id));
     }
     order.config = checks->config;
+    order.keys = checks->new_keys;
+    order.n_keys = checks->n_new_keys;
+    order.has_adopts = order.adopts = checks->adopts;
     return group_order_send(task, checks->primary, &order, reply_changed);
 }
 
@@ -269,15 +282,38 @@ static enum errc check_request(struct task *task) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "The name of a failover group consists of letters, digits, - and _ only.");
     }
-    const enum errc code =
+    if (in->prefix != NULL && in->prefix[0] != '\0' &&
+        !op_is_made_of(in->prefix, LETTERS_AND_DIGITS "/_+=.@-!")) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "The prefix is the beginning of a secret's name, without wildcards. It "
+                       "consists of letters, digits and /_+=.@-! only.");
+    }
+    enum errc code =
         in->regions != NULL
             ? group_authorize(task, NULL, in->regions)
             : group_authorize(task, in->group, in->add_region != NULL ? in->add_region : "");
 
+    if (code == OK && in->add_keys != NULL) {
+        code = group_scope_authorize(task, in->add_keys, in->group, in->account, in->regions);
+    }
     return code == OK && in->how != NULL ? admin_check_how(task, in->how, "dry-run") : code;
 }
 
 /* --- CreateFailoverGroup --- */
+
+/* A group of a whole account takes the new keys by default, if all members can store them. */
+static enum errc creation_checked(struct task *task) {
+    const struct in *in = task->in;
+    struct group_checks *checks = task->work;
+    const bool takes_keys = !in->takes_keys.present && in->prefix[0] == '\0' &&
+                            checks->lowest_level >= LEVEL_OF_GROUP_KEYS;
+
+    if (takes_keys) {
+        FIELD_SET(checks->config, takes_keys, true);
+        FIELD_SET(checks->config, owns_keys, true);
+    }
+    return commit_config(task);
+}
 
 static enum errc create_group(struct task *task) {
     const struct in *in = task->in;
@@ -303,14 +339,14 @@ static enum errc create_group(struct task *task) {
         code = err_set(task->err, ERR_INVALID_PARAMETER,
                        "A failover group needs at least two regions, as in us-east-1,eu-west-1.");
     }
-    code = code == OK ? complete_config(task, config) : code;
     if (code != OK) {
         return code;
     }
     checks->survey.name = in->group;
     checks->config = config;
     checks->primary = config->members[0]->region;
-    return group_checks_run(task, commit_config);
+    code = complete_config(task, config);
+    return code == OK ? group_checks_run(task, creation_checked) : code;
 }
 
 static enum errc check_create(struct task *task) {
@@ -325,11 +361,6 @@ static enum errc check_create(struct task *task) {
     if (!account_is_valid(in->account)) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "A failover group belongs to one account. Name its twelve digits.");
-    }
-    if (in->prefix[0] != '\0' && !op_is_made_of(in->prefix, LETTERS_AND_DIGITS "/_+=.@-!")) {
-        return err_set(task->err, ERR_INVALID_PARAMETER,
-                       "The prefix is the beginning of a secret's name, without wildcards. It "
-                       "consists of letters, digits and /_+=.@-! only.");
     }
     return check_request(task);
 }
@@ -476,13 +507,15 @@ static enum errc update_surveyed(struct task *task) {
         FIELD_SET(checks->config, trusts_restarts, in->trusts_restarts.value);
         code = task_require_level(task, LEVEL_OF_TRUSTED_RESTARTS, "--trust-restarts");
     }
+    code = code == OK && widens(in) ? group_scope_widen(task, checks, in->prefix) : code;
     code = code == OK ? group_names_apply(task, &names, checks->config) : code;
     code = code == OK ? complete_config(task, checks->config) : code;
     code = code == OK ? check_new_options(task) : code;
     if (code != OK) {
         return code;
     }
-    return checks->newcomer != NULL ? group_checks_run(task, commit_config) : commit_config(task);
+    return checks->newcomer != NULL || checks->adopts ? group_checks_run(task, commit_config)
+                                                      : commit_config(task);
 }
 
 static enum errc survey_then(struct task *task, unsigned timeout_ms, task_fn *then) {
@@ -507,12 +540,21 @@ static enum errc check_update(struct task *task) {
     const struct group_options_in options = options_of(in);
     const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0');
     const int names = (in->keep_name[0] != '\0') + (in->drop_name[0] != '\0');
+    const bool changes_scope = widens(in) || in->takes_keys.present || in->add_keys[0] != '\0';
 
+    if (changes_scope && (members > 0 || strcmp(in->group, IDENTITY_GROUP) == 0 ||
+                          (in->prefix[0] != '\0' && in->whole_account.value))) {
+        return err_set(
+            task->err, ERR_INVALID_PARAMETER,
+            "An update that changes the prefix or the KMS keys needs a group of secrets, "
+            "names at most one prefix, and adds or removes no region.");
+    }
     if (names > 1) {
         return err_set(task->err, ERR_INVALID_PARAMETER, "An update keeps or drops one name.");
     }
-    if (members > 1 || (members + names == 0 && in->keys[0] == '\0' && in->functions[0] == '\0' &&
-                        !in->trusts_restarts.present && !group_options_are_given(&options))) {
+    if (members > 1 ||
+        (members + names == 0 && in->keys[0] == '\0' && in->functions[0] == '\0' &&
+         !changes_scope && !in->trusts_restarts.present && !group_options_are_given(&options))) {
         return err_set(
             task->err, ERR_INVALID_PARAMETER,
             "An update adds one region, removes one region, or changes mappings or options.");
@@ -531,7 +573,8 @@ const struct op op_admin_update_failover_group = {
     ADMIN_OP(WRITE, "UpdateFailoverGroup", "POST /v1/groups/update", FOR_ADMINISTRATORS),
     .summary =
         "Add or remove one member of a failover group, keep or drop the name of a former member, "
-        "or change the group's options or its mappings of keys and functions",
+        "widen its prefix, add KMS keys to it, or change its options or its mappings of keys and "
+        "functions",
     .in = &update_shape,
     .out = &changed_shape,
     .equals_root = true,

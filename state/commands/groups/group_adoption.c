@@ -114,13 +114,14 @@ void group_adopt_secret(struct txn *txn, const struct apply_context *context,
     in_group.group = group;
     change.replicated_to = replicated_to;
     if (is_new) {
-        group_note_key(&in_group, secret, NULL);
+        group_note_key(txn, &in_group, secret, NULL);
         note_links(&in_group, secret, &links);
     }
     bool is_changed = review_links(txn, &in_group, secret, &links);
 
     view_links_free(&links);
     is_changed = review_replicas(txn, &in_group, secret, &change) || is_changed;
+    is_changed = group_review_key(txn, &in_group, secret) || is_changed;
     is_changed = group_review_copies(txn, &in_group, secret, is_new) || is_changed;
     if (is_changed || is_new) {
         group_log_append(txn, group->id, &change, secret);

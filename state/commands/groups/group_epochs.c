@@ -517,7 +517,7 @@ static bool may_resume(const Redoubt__Group *group, const Redoubt__GroupLog *log
 bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                          const char *region, int64_t now_ms) {
     if (!group_is_sought_by(group, region) || !group->has_copy || group->has_rewind_to ||
-        log->heir != NULL) {
+        log->heir != NULL || group_is_surveying(log)) {
         return false;
     }
     if (group_needs_quorum(group, log)) {

@@ -21,6 +21,22 @@
 _Static_assert(LIMIT_GROUP_PAGE_CHANGES + LIMIT_GROUP_PAGE_PENDING <= 1 << CREATED_PLACE_BITS,
                "each item of a page needs a place in the order of creation");
 
+/* The prefix only gets shorter, so it follows any member's report and no failover undoes it. Every
+ * member takes part in a widening. A region that hears of it only after a restart may therefore be
+ * restored, and may have secrets of its own that the group has adopted since. */
+static void merge_prefix(struct group_work *work, size_t length) {
+    Redoubt__GroupConfig *config = work->group->config;
+
+    if (length >= strlen(config->prefix) || work->context->level < LEVEL_OF_GROUP_KEYS) {
+        return;
+    }
+    config->prefix[length] = '\0';
+    FIELD_SET(config, is_widened, true);
+    if (!work->group->is_confirmed && !group_is_led_by(work->group, work->context->region)) {
+        group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_SURVEY);
+    }
+}
+
 /* Takes over whatever another member knows that is newer. */
 static void group_merge(struct group_work *work, const Redoubt__GroupReport *report) {
     Redoubt__Group *group = work->group;
@@ -30,9 +46,17 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
     if (group->is_leaving || report->self->refusal != NULL) {
         return;
     }
+    if (report->self->has_prefix_length) {
+        merge_prefix(work, report->self->prefix_length);
+    }
+    /* A lost history may have begun to own keys, whose suspect items still need an answer. */
+    if (report->self->owns_keys && work->context->level >= LEVEL_OF_GROUP_KEYS) {
+        FIELD_SET(group->config, owns_keys, true);
+    }
     if (config != NULL && group_is_older(group, report->self->epoch, report->self->version) &&
         strcmp(config->account, group->config->account) == 0 &&
-        strcmp(config->prefix, group->config->prefix) == 0) {
+        strncmp(config->prefix, group->config->prefix, strlen(group->config->prefix)) == 0 &&
+        (group->config->is_widened || strcmp(config->prefix, group->config->prefix) == 0)) {
         const bool has_new_history = group_epoch_compare(report->self->epoch, group->epoch) > 0;
 
         if (has_new_history) {
@@ -141,7 +165,7 @@ static const char *join_refusal(const struct group_work *work, const Redoubt__Gr
         !(may_invite(work, sender) || is_return(work, config))) {
         return "The region does not know the group.";
     }
-    if (groups_find_overlap(work->groups, config) != NULL) {
+    if (groups_find_overlap(work->groups, config, 0) != NULL) {
         return "The region has another group with this name or with an overlapping prefix.";
     }
     return work->groups != NULL && work->groups->n_items >= LIMIT_GROUPS

@@ -1,6 +1,7 @@
 #include "state/commands/groups/group_gate.h"
 
 #include "state/commands/groups/group_adoption.h"
+#include "state/commands/groups/group_key_changes.h"
 #include "state/commands/groups/group_majority.h"
 #include "state/commands/identities/identity_group.h"
 #include "state/commands/refuse.h"
@@ -111,6 +112,28 @@ static void apply_in_group(struct txn *txn, struct apply_context *context,
     }
 }
 
+static void apply_to_key(struct txn *txn, struct apply_context *context,
+                         const struct command_kind *kind, const ProtobufCMessage *command,
+                         struct key_item_name item, Redoubt__Result *result) {
+    const Redoubt__Group *group = context->group;
+    const uint64_t former_head = state_group_head(txn, group->id);
+
+    if (group_role(group, context->region, NULL) != GROUP_PRIMARY) {
+        refuse_default(result, ERR_NOT_PRIMARY);
+        return;
+    }
+    kind->apply(txn, context, command, result);
+    if (kind->type == COMMAND_GRANT_CREATE && result->code == OK) {
+        /* A repeated request gets the id of the existing grant. */
+        item = key_item_of_grant(((const Redoubt__GrantCreate *)command)->key_id, result->name);
+    }
+    if (group->config->acks_majority && result->code == OK) {
+        group_ticket_for_write(txn, context, group, item.text, former_head, result);
+    }
+    FIELD_SET(result, group_id, group->id);
+    FIELD_SET(result, group_stamp, state_group_head(txn, group->id));
+}
+
 static bool changes_directory(uint16_t type) {
     return type == COMMAND_DIRECTORY_CHANGE || type == COMMAND_DIRECTORY_DEACTIVATE ||
            type == COMMAND_DIRECTORY_MERGE;
@@ -124,8 +147,13 @@ void group_gate_apply(struct txn *txn, struct apply_context *context,
     const Redoubt__SecretRef *ref = groups != NULL ? ref_of(kind, command) : NULL;
     const Redoubt__Group *group =
         ref != NULL ? groups_find_secret(groups, ref->account, ref->name) : NULL;
+    struct key_item_name item;
 
-    if (group != NULL) {
+    context->group =
+        groups != NULL ? group_of_key_command(txn, groups, kind->type, command, &item) : NULL;
+    if (context->group != NULL) {
+        apply_to_key(txn, context, kind, command, item, result);
+    } else if (group != NULL) {
         apply_in_group(txn, context, kind, command, group, result);
     } else if (context->level >= LEVEL_OF_IDENTITY_GROUP && changes_directory(kind->type)) {
         identities_gate_apply(txn, context, kind, command, result);

@@ -4,8 +4,8 @@
 
 #include "state/commands/command.h"
 
-/* Applies the command. If it changes a secret of a group, this sets context->group, or refuses the
- * command with ERR_NOT_PRIMARY unless this region may write. */
+/* Applies the command. If it changes a secret or a KMS key of a group, this sets context->group, or
+ * refuses the command with ERR_NOT_PRIMARY unless this region may write. */
 void group_gate_apply(struct txn *txn, struct apply_context *context,
                       const struct command_kind *kind, const ProtobufCMessage *command,
                       Redoubt__Result *result);

@@ -3,6 +3,7 @@
 #include "state/commands/account_links.h"
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_epochs.h"
+#include "state/commands/groups/group_key_items.h"
 #include "state/commands/groups/group_replicas.h"
 #include "state/commands/groups/group_valid.h"
 #include "state/commands/identities/identity_transfer.h"
@@ -14,6 +15,7 @@
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/groups/group_quorum.h"
+#include "storage/groups/owned_keys.h"
 
 #include <string.h>
 
@@ -315,6 +317,16 @@ static Redoubt__Verdict take_identities(const struct arrival *arrival) {
     return REDOUBT__VERDICT__VERDICT_APPLIED;
 }
 
+static Redoubt__Verdict take_key_item(const struct arrival *arrival) {
+    const Redoubt__Verdict verdict =
+        group_key_item_apply(arrival->work, arrival->item, is_suspect(arrival));
+
+    if (verdict == REDOUBT__VERDICT__VERDICT_APPLIED && arrival->item->generation != 0) {
+        log_item(arrival, true);
+    }
+    return verdict;
+}
+
 /* Returns true if a pulled state has a higher ballot than the candidate's own state, whose row has
  * the stamp `own`. */
 static bool outranks_local(const struct arrival *arrival, uint64_t own) {
@@ -351,6 +363,7 @@ static bool group_apply_item(const struct arrival *arrival) {
     if (own == 0 || stamp > own || needs_ballots) {
         verdict = item->has_verdict                                   ? item->verdict
                   : work_is_of_identities(work)                       ? take_identities(arrival)
+                  : name_is_of_key_item(item->name)                   ? take_key_item(arrival)
                   : item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT ? group_upsert(arrival)
                                                                       : group_remove(arrival);
     }
@@ -374,7 +387,7 @@ static bool item_fits(const struct group_work *work, const Redoubt__InboundItem 
     const char *account = work->group->config->account;
 
     return text_is_within(item->name, 1, LIMIT_NAME) && texts_are_equal(item->account, account) &&
-           groups_find_secret(work->groups, account, item->name) == work->group &&
+           groups_find_item(work->groups, account, item->name) == work->group &&
            (item->ballot == NULL || (!is_from_primary && group_ballot_is_valid(item->ballot)));
 }
 
@@ -395,6 +408,9 @@ bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *ite
 
     for (size_t i = 0; i < n; i++) {
         const char *name = items[i]->name;
+        if (!group_keys_attach(work, items[i])) {
+            return false;
+        }
         if (!item_fits(work, items[i], is_from_primary)) {
             continue;
         }

@@ -8,6 +8,7 @@
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/groups/group_quorum.h"
+#include "storage/groups/owned_keys.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -280,7 +281,7 @@ void group_barrier_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     for (size_t i = 0; i < command->n_names; i++) {
-        if (groups_find_secret(groups, group->config->account, command->names[i]) == group) {
+        if (groups_find_item(groups, group->config->account, command->names[i]) == group) {
             names[n++] = command->names[i];
         }
     }

@@ -3,6 +3,7 @@
 #include "state/commands/apply.h"
 #include "state/commands/directory_inner.h"
 #include "state/commands/groups/group_epochs.h"
+#include "state/commands/groups/group_key_changes.h"
 #include "state/commands/groups/group_majority.h"
 #include "state/commands/groups/group_step.h"
 #include "state/commands/groups/group_valid.h"
@@ -64,25 +65,29 @@ static bool may_group_identities(const struct group_work *work, Redoubt__GroupEp
            time_is_valid(true, epoch->began_ms);
 }
 
+static void refuse_overlap(const Redoubt__Group *other, Redoubt__Result *result) {
+    refuse(result, ERR_RESOURCE_EXISTS,
+           "The failover group %s has this name or an overlapping prefix%s.", other->config->name,
+           other->config->owns_keys ? ", or owns the account's KMS keys" : "");
+}
+
 static void group_create(struct group_work *work, const Redoubt__GroupOrder *order,
                          Redoubt__Result *result) {
     const char *region = work->context->region;
     Redoubt__GroupEpoch epoch = next_epoch(work, region);
 
     group_work_expect(work, order->config);
-    const Redoubt__Group *other = groups_find_overlap(work->groups, order->config);
+    const Redoubt__Group *other = groups_find_overlap(work->groups, order->config, 0);
 
     if (config_is_of_identities(order->config) && !may_group_identities(work, &epoch)) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }
-    if (refuses_options(order->config, result)) {
+    if (refuses_options(order->config, result) || !group_may_adopt_keys(work->txn, order, result)) {
         return;
     }
     if (other != NULL) {
-        refuse(result, ERR_RESOURCE_EXISTS,
-               "The failover group %s has this name or an overlapping prefix.",
-               other->config->name);
+        refuse_overlap(other, result);
         return;
     }
     if (work->groups != NULL && work->groups->n_items >= LIMIT_GROUPS) {
@@ -102,6 +107,7 @@ static void group_create(struct group_work *work, const Redoubt__GroupOrder *ord
     FIELD_SET(work->group, has_copy, true);
     group_take_over(work);
     texts_free(&work->log->missed, &work->log->n_missed);
+    group_adopt_keys(work, order);
     group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT);
 }
 
@@ -144,8 +150,29 @@ static const char *removed_voter(const Redoubt__GroupConfig *config,
     return NULL;
 }
 
-static void group_update(struct group_work *work, const Redoubt__GroupConfig *wanted,
+static void change_config(struct group_work *work, const Redoubt__GroupConfig *wanted) {
+    const Redoubt__GroupConfig *config = work->group->config;
+    const char *removed = removed_voter(config, wanted);
+    Redoubt__GroupConfig *next = message_copy(&wanted->base);
+
+    FIELD_SET(next, version, config->version + 1);
+    FIELD_SET(next, created_ms, config->created_ms);
+    for (size_t i = 0; i < next->n_members; i++) {
+        const Redoubt__GroupMember *member = group_find_member(config, next->members[i]->region);
+
+        FIELD_SET(next->members[i], is_joining, member == NULL || member->is_joining);
+    }
+    set_former_members(next, config);
+    removed = removed != NULL ? removed : config->removing;
+    text_set(&next->removing, next->acks_majority ? removed : NULL);
+    group_config_set(work, next);
+    redoubt__group_config__free_unpacked(next, NULL);
+}
+
+static void group_update(struct group_work *work, const Redoubt__GroupOrder *order,
                          Redoubt__Result *result) {
+    const Redoubt__GroupConfig *wanted = order->config;
+    const Redoubt__Group *other = groups_find_overlap(work->groups, wanted, work->group->id);
     const Redoubt__GroupConfig *config = work->group->config;
     const size_t changes = count_missing(wanted, config) + count_missing(config, wanted);
     const char *removed = removed_voter(config, wanted);
@@ -154,8 +181,11 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
         refuse_default(result, ERR_OUTDATED);
     } else if (strcmp(wanted->name, config->name) != 0 ||
                strcmp(wanted->account, config->account) != 0 ||
-               strcmp(wanted->prefix, config->prefix) != 0) {
+               strncmp(wanted->prefix, config->prefix, strlen(wanted->prefix)) != 0 ||
+               (!wanted->is_widened && strcmp(wanted->prefix, config->prefix) != 0)) {
         refuse_malformed(result);
+    } else if (order->adopts && other != work->group) {
+        refuse_overlap(other, result);
     } else if (changes > 1) {
         refuse(result, ERR_INVALID_REQUEST, "Add or remove one member of %s at a time.",
                config->name);
@@ -169,21 +199,10 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
                "all of its secrets. Try again when the members are in sync. If that majority is "
                "lost, use --acks 1.",
                config->name);
-    } else if (!refuses_options(wanted, result)) {
-        Redoubt__GroupConfig *next = message_copy(&wanted->base);
-        FIELD_SET(next, version, config->version + 1);
-        FIELD_SET(next, created_ms, config->created_ms);
-        for (size_t i = 0; i < next->n_members; i++) {
-            const Redoubt__GroupMember *member =
-                group_find_member(config, next->members[i]->region);
-            FIELD_SET(next->members[i], is_joining, member == NULL || member->is_joining);
-        }
-        set_former_members(next, config);
-        removed = removed != NULL ? removed : config->removing;
-        text_set(&next->removing, next->acks_majority ? removed : NULL);
-        group_config_set(work, next);
-        redoubt__group_config__free_unpacked(next, NULL);
-        if (changes > 0) {
+    } else if (!refuses_options(wanted, result) && group_may_adopt_keys(work->txn, order, result)) {
+        change_config(work, wanted);
+        group_adopt_keys(work, order);
+        if (changes > 0 || order->adopts) {
             group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT);
         }
     }
@@ -267,7 +286,7 @@ static void order_at_primary(struct group_work *work, const Redoubt__GroupOrder 
     } else if (is_switchover) {
         group_switchover(work, order->region, result);
     } else if (order->kind == REDOUBT__GROUP_ORDER_KIND__GROUP_UPDATE) {
-        group_update(work, order->config, result);
+        group_update(work, order, result);
     } else {
         group_delete(work);
     }
@@ -285,8 +304,12 @@ static void leave_alone(struct group_work *work, Redoubt__Result *result) {
 }
 
 static bool order_is_valid(const struct apply_context *context, const Redoubt__GroupOrder *order) {
-    const bool has_config = group_config_is_valid(order->config) && !order->config->is_deleted;
+    bool has_config = group_config_is_valid(order->config) && !order->config->is_deleted &&
+                      order->n_keys <= (order->config->owns_keys ? LIMIT_GROUP_NEW_KEYS : 0);
 
+    for (size_t i = 0; has_config && i < order->n_keys; i++) {
+        has_config = kms_name_is_valid(order->keys[i]);
+    }
     if (!order->has_id || !time_is_valid(order->has_now_ms, order->now_ms) || !order->has_kind) {
         return false;
     }

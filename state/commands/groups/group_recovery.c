@@ -52,6 +52,7 @@ void group_return(struct group_work *work) {
 void group_suspect_secret(struct group_work *work, Redoubt__Secret *secret) {
     const char *account = work->group->config->account;
     struct view_links links = secret_links(work->txn, account, secret);
+    struct apply_context in_group = *work->context;
 
     for (size_t i = 0; i < links.n; i++) {
         group_drop_link(work->txn, account, secret, links.items[i]);
@@ -59,6 +60,8 @@ void group_suspect_secret(struct group_work *work, Redoubt__Secret *secret) {
     view_links_free(&links);
     redoubt__origin__free_unpacked(secret->replica_of, NULL);
     secret->replica_of = NULL;
+    in_group.group = work->group;
+    group_note_key(work->txn, &in_group, secret, NULL);
     FIELD_SET(grouped_of(secret), is_suspect, true);
     txn_put_secret(work->txn, account, secret);
     group_pending_suspect(work, secret->name, NULL);

@@ -1,5 +1,6 @@
 #include "state/commands/groups/group_replicas.h"
 
+#include "model/stages.h"
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_work.h"
 #include "state/commands/links.h"
@@ -7,6 +8,7 @@
 #include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_role.h"
+#include "storage/groups/owned_keys.h"
 
 #include <string.h>
 
@@ -37,7 +39,15 @@ static void replica_remove(Redoubt__Grouped *grouped, const char *region) {
     grouped->n_replicas = n;
 }
 
-void group_note_key(const struct apply_context *context, Redoubt__Secret *secret,
+/* The primary may have put old versions under another key, so the members get all values again. */
+static void set_key_id(Redoubt__Secret *secret, const Redoubt__Key *key) {
+    if (key != NULL || secret->group->key_id != NULL) {
+        text_set(&secret->group->key_id, key != NULL ? key->id : NULL);
+        group_unstamp_versions(secret);
+    }
+}
+
+void group_note_key(struct txn *txn, const struct apply_context *context, Redoubt__Secret *secret,
                     const char *signed_key) {
     if (context->group == NULL) {
         return;
@@ -57,6 +67,26 @@ void group_note_key(const struct apply_context *context, Redoubt__Secret *secret
     if (replica != NULL) {
         text_set(&replica->kms_key_id, NULL); /* an earlier choice for that region would win */
     }
+    AUTO(key_release) Redoubt__Key *key = NULL;
+
+    CHECK(view_owned_key(txn_view(txn), context->group, name, &key) == OK);
+    set_key_id(secret, key);
+}
+
+/* The current value must be under that key already. Otherwise somebody who has moved an alias could
+ * get the values of a secret without a right to its former key. */
+bool group_review_key(struct txn *txn, const struct apply_context *context,
+                      Redoubt__Secret *secret) {
+    const Redoubt__Version *current = version_labelled(secret, STAGE_CURRENT);
+    AUTO(key_release) Redoubt__Key *key = NULL;
+
+    CHECK(view_owned_key(txn_view(txn), context->group, secret->kms_key_id, &key) == OK);
+    if (key == NULL || secret->group->key_id != NULL ||
+        (current != NULL && !texts_are_equal(current->key_id, key->id))) {
+        return false;
+    }
+    group_note_key(txn, context, secret, NULL);
+    return true;
 }
 
 bool group_add_replicas(const struct apply_context *context, Redoubt__Secret *secret,

@@ -14,8 +14,12 @@
 
 /* Notes the key that a caller has chosen. `signed_key` is its name in context->signed_region, or
  * NULL if the caller has named secret->kms_key_id. */
-void group_note_key(const struct apply_context *context, Redoubt__Secret *secret,
+void group_note_key(struct txn *txn, const struct apply_context *context, Redoubt__Secret *secret,
                     const char *signed_key);
+/* Makes all members use the secret's key if the group has come to own that key. Returns true if the
+ * secret has changed. */
+bool group_review_key(struct txn *txn, const struct apply_context *context,
+                      Redoubt__Secret *secret);
 /* Notes the regions that a caller has added. */
 bool group_add_replicas(const struct apply_context *context, Redoubt__Secret *secret,
                         Redoubt__ReplicaTarget *const *targets, size_t n);

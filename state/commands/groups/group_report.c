@@ -81,6 +81,10 @@ void group_report_init(struct group_report *report, const Redoubt__Group *group,
     if (log->identities != NULL) {
         describe_identities(self, log->identities, peer);
     }
+    if (group->config->is_widened) {
+        FIELD_SET(self, prefix_length, (uint32_t)strlen(group->config->prefix));
+    }
+    self->has_owns_keys = self->owns_keys = group->config->owns_keys;
     self->heir = log->heir;
     self->has_is_returning = self->is_returning = group->is_returning;
     report->message.declined = log->declined;

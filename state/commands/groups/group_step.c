@@ -4,6 +4,7 @@
 #include "state/commands/groups/group_adoption.h"
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_epochs.h"
+#include "state/commands/groups/group_key_items.h"
 #include "state/commands/groups/group_majority.h"
 #include "state/commands/groups/group_recovery.h"
 #include "state/commands/groups/group_takeovers.h"
@@ -169,6 +170,11 @@ static void scan_secret(struct group_work *work, Redoubt__Secret *secret, size_t
         } else {
             settle_survey(work, secret->name, place);
         }
+    } else if (group->has_copy) {
+        /* The prefix was widened after the time to which this region has been restored. */
+        if (is_standalone && secret->group == NULL) {
+            group_suspect_secret(work, secret);
+        }
     } else if (is_standalone || group_role(group, work->context->region, secret) != GROUP_OUTSIDE) {
         if (group->is_returning) {
             group_suspect_secret(work, secret);
@@ -238,6 +244,9 @@ static void retire(struct group_work *work) {
     AUTO(chunk_fini) struct chunk chunk = {.n = 0};
 
     cut_log(work, work->log->erased, &chunk);
+    for (size_t i = 0; i < chunk.n; i++) {
+        group_key_item_release(work, chunk.rows[i].name);
+    }
     if (chunk.n > 0) {
         FIELD_SET(work->log, erased, chunk.rows[chunk.n - 1].stamp);
     }
@@ -278,7 +287,7 @@ static bool handover_has_expired(const Redoubt__Group *group, int64_t now_ms) {
 
 bool group_is_busy(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
     return group->has_rewind_to || group->is_settling || group->is_leaving ||
-           (log->has_scan && log->scan == REDOUBT__GROUP_SCAN__GROUP_SCAN_SURVEY);
+           group_is_surveying(log);
 }
 
 bool group_step_is_due(const Redoubt__Group *group, const Redoubt__GroupLog *log,

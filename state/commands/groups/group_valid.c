@@ -55,6 +55,7 @@ bool group_config_is_valid(const Redoubt__GroupConfig *config) {
         config->n_members > 0 && config->n_members <= LIMIT_GROUP_MEMBERS &&
         config->n_former_members <= LIMIT_GROUP_MEMBERS &&
         config->n_kept_names <= LIMIT_GROUP_MEMBERS && config->n_preferred <= LIMIT_GROUP_MEMBERS &&
+        (config->owns_keys || !config->takes_keys) &&
         (config->removing == NULL || region_name_is_valid(config->removing)) &&
         mappings_are_valid(config->keys, config->n_keys) &&
         mappings_are_valid(config->functions, config->n_functions);
@@ -131,6 +132,9 @@ uint16_t group_order_level(const Redoubt__GroupOrder *order) {
     if (config != NULL && config_is_of_identities(config)) {
         return LEVEL_OF_IDENTITY_GROUP;
     }
+    if (order->adopts || (config != NULL && (config->owns_keys || config->is_widened))) {
+        return LEVEL_OF_GROUP_KEYS;
+    }
     return has_options || order->is_forced || order->is_automatic ? LEVEL_OF_MAJORITIES
                                                                   : LEVEL_OF_GROUPS;
 }
@@ -139,6 +143,7 @@ bool grouped_is_valid(const Redoubt__Grouped *grouped) {
     bool is_valid =
         grouped != NULL && !grouped->is_suspect && group_copies_are_valid(grouped) &&
         grouped->n_replicas <= LIMIT_REPLICAS + LIMIT_GROUP_MEMBERS &&
+        (grouped->key_id == NULL || (grouped->key != NULL && kms_name_is_valid(grouped->key_id))) &&
         (grouped->key == NULL || regional_name_is_valid(grouped->key, LIMIT_KMS_KEY_ID));
 
     for (size_t i = 0; is_valid && i < grouped->n_replicas; i++) {

@@ -135,7 +135,17 @@ static void add_peer(struct group_work *work, const char *region) {
 
 void group_config_set(struct group_work *work, const Redoubt__GroupConfig *config) {
     Redoubt__GroupConfig *copy = message_copy(&config->base);
+    const Redoubt__GroupConfig *former = work->group->config;
 
+    if (former != NULL && strlen(former->prefix) != strlen(copy->prefix)) {
+        FIELD_SET(copy, is_widened, true);
+    }
+    if (former != NULL && strlen(former->prefix) < strlen(copy->prefix)) {
+        text_set(&copy->prefix, former->prefix);
+    }
+    if (former != NULL && former->owns_keys) {
+        FIELD_SET(copy, owns_keys, true);
+    }
     redoubt__group_config__free_unpacked(work->group->config, NULL);
     work->group->config = copy;
     for (size_t i = 0; i < copy->n_members; i++) {

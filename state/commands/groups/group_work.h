@@ -39,7 +39,8 @@ void group_work_fini(struct group_work *work);
 
 /* Replaces an owned epoch by a copy of `epoch`, which may be NULL. */
 void group_epoch_set(Redoubt__GroupEpoch **field, const Redoubt__GroupEpoch *epoch);
-/* Replaces the configuration by a copy, and adds a peer for each new member. */
+/* Replaces the configuration by a copy, and adds a peer for each new member. The prefix never gets
+ * longer, and `owns_keys` never ends. */
 void group_config_set(struct group_work *work, const Redoubt__GroupConfig *config);
 /* The group of the identities has no secrets, and is never scanned. */
 void group_scan_begin(struct group_work *work, Redoubt__GroupScan scan);
@@ -53,6 +54,10 @@ static inline bool group_log_has_majorities(const Redoubt__GroupLog *log) {
  */
 static inline bool group_log_has_level_12(const Redoubt__GroupLog *log) {
     return log->has_is_unchecked;
+}
+
+static inline bool group_is_surveying(const Redoubt__GroupLog *log) {
+    return log->has_scan && log->scan == REDOUBT__GROUP_SCAN__GROUP_SCAN_SURVEY;
 }
 
 static inline bool work_is_of_identities(const struct group_work *work) {

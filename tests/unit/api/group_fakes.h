@@ -3,6 +3,7 @@
 #ifndef TESTS_UNIT_API_GROUP_FAKES_H
 #define TESTS_UNIT_API_GROUP_FAKES_H
 
+#include "api/routing/request_kms.h"
 #include "storage/groups/groups.h"
 
 /* The records belong to the test, so the release functions free nothing. */
@@ -17,6 +18,37 @@ void groups_release(Redoubt__Groups **groups) {
 void group_log_release(Redoubt__GroupLog **log) {
 }
 void group_pending_release(Redoubt__GroupPending **pending) {
+}
+
+/* No group owns a KMS key. */
+Redoubt__Group *groups_find_keys(const Redoubt__Groups *groups, const char *account) {
+    return NULL;
+}
+Redoubt__Group *groups_find_owner(const Redoubt__Groups *groups, const Redoubt__Key *key) {
+    return NULL;
+}
+enum errc view_owned_key(const struct view *view, const Redoubt__Group *group, const char *name,
+                         Redoubt__Key **ret) {
+    *ret = NULL;
+    return OK;
+}
+enum errc request_kms_subject(const struct request *request, const struct view *view,
+                              const Redoubt__Groups *groups, struct kms_subject *ret) {
+    *ret = (struct kms_subject){.kind = SUBJECT_REGIONAL};
+    return OK;
+}
+enum errc request_kms_coverage(const struct request *request, const struct view *view,
+                               enum coverage *ret) {
+    *ret = COVERAGE_NONE;
+    return OK;
+}
+enum errc request_kms_group_of_write(struct request *request, const struct view *view,
+                                     struct group_lookup *ret, const char **ret_name) {
+    *ret = (struct group_lookup){.role = GROUP_OUTSIDE};
+    return OK;
+}
+enum errc request_kms_check_read(struct request *request, const struct view *view) {
+    return OK;
 }
 
 enum errc view_groups(const struct view *view, Redoubt__Groups **ret) {

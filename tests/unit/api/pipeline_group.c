@@ -574,11 +574,11 @@ static void test_times_fit(void **state) {
 
 /* --- what comes back late --- */
 
-enum place { AT_READ, AT_CONFIRM, AT_LEADER, AT_PAUSE_BETWEEN, AT_COMMIT, PLACES };
+enum place { AT_READ, AT_CONFIRMING, AT_LEADER, AT_PAUSE_BETWEEN, AT_COMMIT, PLACES };
 
 static void bring_to(void **state, enum place place) {
-    (void)(place == AT_CONFIRM || place == AT_COMMIT ? leader(state) : follower(state));
-    fake.prepare_code = place == AT_CONFIRM ? ERR_RESOURCE_EXISTS : OK;
+    (void)(place == AT_CONFIRMING || place == AT_COMMIT ? leader(state) : follower(state));
+    fake.prepare_code = place == AT_CONFIRMING ? ERR_RESOURCE_EXISTS : OK;
     ask(place == AT_READ ? "GetSecretValue" : "PutSecretValue");
     if (place == AT_PAUSE_BETWEEN) {
         told_now(OK, OTHER);
@@ -608,7 +608,7 @@ static void arrive(enum place place) {
 
 static void test_deadline_everywhere(void **state) {
     static const char *const bodies[PLACES] = {[AT_READ] = NOT_CURRENT,
-                                               [AT_CONFIRM] = NOT_NOW,
+                                               [AT_CONFIRMING] = NOT_NOW,
                                                [AT_LEADER] = NOT_NOW,
                                                [AT_PAUSE_BETWEEN] = NOT_NOW,
                                                [AT_COMMIT] = NOT_KNOWN};

@@ -546,8 +546,10 @@ static void test_keys_age(void **state) {
     report = look();
     assert_int_equal(report.keys_rotated + report.failed, 0);
     time_passes(90 * KIT_DAY_MS);
-    report = look(); /* all keys are read once a minute */
-    assert_int_equal(report.keys_rotated, 0);
+    fake.looks = 0;
+    run_for(INTERVAL_MS + 1); /* all keys are read once a minute, unless the job is woken */
+    assert_int_equal(fake.looks, 1);
+    assert_string_equal(fake.told, "");
     fake.mono_ms += LIMIT_JOBS_KEYS_MS;
     report = look();
     assert_int_equal(report.keys_rotated, 1);

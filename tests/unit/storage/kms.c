@@ -90,16 +90,17 @@ static void test_rotation(void **state) {
     key->created_ms = 1000;
     assert_true(kms_next_rotation(key, &next_ms)); /* the service's own */
     assert_int_equal(next_ms, 1000 + 365LL * 86400000);
-    assert_int_equal(kms_rotate(keyring, ACCOUNT, key, 5000, false, &err), OK);
+    assert_int_equal(kms_rotate(keyring, world_system(), ACCOUNT, key, 5000, false, &err), OK);
     assert_true(kms_next_rotation(key, &next_ms));
     assert_int_equal(next_ms, 5000 + 365LL * 86400000);
     key->is_customers = true;
     assert_false(kms_next_rotation(key, &next_ms));
     for (int i = 2; i < LIMIT_KEY_VERSIONS; i++) {
-        assert_int_equal(kms_rotate(keyring, ACCOUNT, key, 5000, true, &err), OK);
+        assert_int_equal(kms_rotate(keyring, world_system(), ACCOUNT, key, 5000, true, &err), OK);
     }
     assert_int_equal(key->versions[LIMIT_KEY_VERSIONS - 1]->number, LIMIT_KEY_VERSIONS);
-    assert_int_equal(kms_rotate(keyring, ACCOUNT, key, 5000, true, &err), ERR_KMS_LIMIT_EXCEEDED);
+    assert_int_equal(kms_rotate(keyring, world_system(), ACCOUNT, key, 5000, true, &err),
+                     ERR_KMS_LIMIT_EXCEEDED);
     redoubt__key__free_unpacked(key, NULL);
     keyring_free(keyring);
 }

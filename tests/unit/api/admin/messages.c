@@ -412,7 +412,7 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
     buf_fini(&text);
 }
 
-#define GROUP_OPTIONS "acks:s,automatic:b,preferred:[s],reads:s"
+#define GROUP_OPTIONS "acks:s,automatic:b,preferred:[s],reads:s,takes_keys:b,owns_keys:b"
 #define GROUP_CHANGED                                                                              \
     "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
     "s,reason:s}]," GROUP_OPTIONS ",kept_names:[s],turned_off:[s]}"
@@ -509,13 +509,14 @@ static const struct pinned_op {
     {"ListPromotedSecrets", "POST /v1/return/list", "{region:s!,after:s}", NULL},
     {"ReturnSecrets", "POST /v1/return/send", "{region:s!,secrets:s!,force:b}", NULL},
     {"CreateFailoverGroup", "POST /v1/groups/create",
-     "{group:s!,regions:s!,account:s,prefix:s,keys:s,functions:s,acks:s,automatic:b,preferred:s,"
+     "{group:s!,regions:s!,account:s,prefix:s,takes_keys:b,add_keys:s,keys:s,functions:s,acks:s,"
+     "automatic:b,preferred:s,"
      "reads:s,how:s}",
      GROUP_CHANGED},
     {"UpdateFailoverGroup", "POST /v1/groups/update",
      "{group:s!,add_region:s,remove_region:s,keep_name:s,drop_name:s,keys:s,functions:s,acks:s,"
      "automatic:b,preferred:s,"
-     "reads:s,trusts_restarts:b,how:s}",
+     "reads:s,trusts_restarts:b,how:s,prefix:s,takes_keys:b,add_keys:s,whole_account:b}",
      GROUP_CHANGED},
     {"DeleteFailoverGroup", "POST /v1/groups/delete", "{group:s!,force:b}",
      "{group:s,primary:s,is_deleted:b}"},

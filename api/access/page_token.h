@@ -1,10 +1,10 @@
-/* Issues and opens the NextTokens of Secrets Manager.
+/* Issues and opens the NextTokens of Secrets Manager and the markers of KMS.
  *
  * If the account has a failover group, a token is bound to the signing region, and its key is
  * derived from a session key. Every member that can answer for that region then accepts it, for as
  * long as that session key exists. Any other token works only in this region. Worker threads. */
-#ifndef API_SECRETSMANAGER_PAGE_TOKEN_H
-#define API_SECRETSMANAGER_PAGE_TOKEN_H
+#ifndef API_ACCESS_PAGE_TOKEN_H
+#define API_ACCESS_PAGE_TOKEN_H
 
 #include "api/operations/op.h"
 #include "storage/view.h"

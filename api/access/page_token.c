@@ -1,4 +1,4 @@
-#include "api/secretsmanager/page_token.h"
+#include "api/access/page_token.h"
 
 #include "api/access/session.h"
 #include "api/operations/next_token.h"

@@ -1,0 +1,28 @@
+/* Decides what a failover group gains in a create or an update: a wider prefix, the account's new
+ * KMS keys, or existing keys. */
+#ifndef API_ADMIN_GROUPS_GROUP_SCOPE_H
+#define API_ADMIN_GROUPS_GROUP_SCOPE_H
+
+#include "api/admin/groups/group_checks.h"
+
+/* `add_keys` lists ids, aliases or ARNs, separated by commas. */
+#define GROUP_KEYS_IN(X)                                                                           \
+    X(BOOL, takes_keys, "takes_keys", F_KEEPS_FALSE, 0, SHAPE_NO_MAX, NULL)                        \
+    IN_TEXT(X, add_keys, F_NONE, LIMIT_GROUP_NEW_KEYS *LIMIT_ALIAS)
+
+/* Refuses a signed caller who lacks kms:ReplicateKey on one of `add_keys` for one of the members.
+ * Those are the members of `group`, or the comma-separated `regions` of a new group of `account`.
+ * Call this function from an operation's `check`. */
+MUSTCHECK enum errc group_scope_authorize(struct task *task, const char *add_keys,
+                                          const char *group, const char *account,
+                                          const char *regions);
+
+/* Sets the options for keys in checks->config, and lists the joining keys in `checks`, which must
+ * name the primary. */
+MUSTCHECK enum errc group_scope_set_keys(struct task *task, struct group_checks *checks,
+                                         struct opt_bool takes_keys, const char *add_keys);
+/* Gives checks->config a prefix with which the present one begins. */
+MUSTCHECK enum errc group_scope_widen(struct task *task, struct group_checks *checks,
+                                      const char *prefix);
+
+#endif

@@ -1,0 +1,239 @@
+#include "replication/groups/group_page_keys.h"
+
+#include "state/commands/state.h"
+#include "storage/groups/owned_keys.h"
+#include "storage/kms.h"
+#include "storage/vault.h"
+
+/* Beyond this size, values travel without their former keys, so that the page fits a command. */
+enum { FORMER_BYTES_MAX = 8 * 1024 * 1024 };
+
+enum key_kind { KEY_REGIONAL, KEY_DEFAULT, KEY_SHARED, KEY_DESTROYED };
+
+struct page_key {
+    struct page_key *next;
+    char *id;
+    enum key_kind kind;
+    uint64_t stamp; /* 0 if the key has no row */
+    bool is_sent;
+};
+
+static char *account_of(const struct page_keys *keys) {
+    return keys->message->group->config->account;
+}
+
+static void free_message(void *message) {
+    protobuf_c_message_free_unpacked(message, NULL);
+}
+
+/* The arena takes `message`, which may be NULL. Returns `code` unless memory runs out. */
+static enum errc keep(struct page_keys *keys, void *message, enum errc code) {
+    return message == NULL || arena_at_end(&keys->arena, free_message, message) ? code
+                                                                                : ERR_NO_MEMORY;
+}
+
+void page_keys_init(struct page_keys *keys, const struct group_message *message) {
+    *keys = (struct page_keys){.message = message};
+    arena_init(&keys->arena, LIMIT_COMMAND);
+}
+
+void page_keys_fini(struct page_keys *keys) {
+    arena_fini(&keys->arena);
+}
+
+void page_keys_begin_item(struct page_keys *keys, Redoubt__WireItem *item, uint64_t known) {
+    keys->item = item;
+    keys->known = known;
+    keys->newest = 0;
+}
+
+/* A key that the group has released counts as shared too, because a suspect secret may need it. */
+static enum errc classify(const struct page_keys *keys, struct page_key *entry) {
+    const struct view *view = keys->message->view;
+    const uint64_t id = keys->message->group->id;
+    const struct key_item_name name = key_item_of_key(entry->id);
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    AUTO(group_pending_release) Redoubt__GroupPending *pending = NULL;
+    enum errc code = view_key(view, account_of(keys), entry->id, &key);
+
+    code = code == OK ? view_group_tombstone(view, id, name.text, &entry->stamp) : code;
+    if (code == OK && key == NULL) {
+        code = view_group_pending(view, id, name.text, &pending);
+        entry->kind = entry->stamp != 0 || pending != NULL ? KEY_DESTROYED : KEY_REGIONAL;
+    } else if (code == OK) {
+        entry->kind = key->group != NULL && key->group->id == id ? KEY_SHARED
+                      : key->is_customers                        ? KEY_REGIONAL
+                                                                 : KEY_DEFAULT;
+    }
+    return code;
+}
+
+static enum errc find_key(struct page_keys *keys, const char *id, struct page_key **ret) {
+    for (*ret = keys->seen; *ret != NULL; *ret = (*ret)->next) {
+        if (strcmp((*ret)->id, id) == 0) {
+            return OK;
+        }
+    }
+    *ret = arena_alloc(&keys->arena, sizeof(**ret));
+    if (*ret == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    **ret = (struct page_key){.next = keys->seen, .id = arena_strdup(&keys->arena, id)};
+    if ((*ret)->id == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    keys->seen = *ret;
+    /* A key of another account is named by its ARN. */
+    return strchr(id, ':') == NULL ? classify(keys, *ret) : OK;
+}
+
+/* Appends `key` to the item, with its material in clear. The arena must own `key`. */
+static enum errc attach(struct page_keys *keys, Redoubt__Key *key) {
+    Redoubt__WireItem *item = keys->item;
+    Redoubt__WireKey *wire = arena_alloc(&keys->arena, sizeof(*wire));
+    Redoubt__WireKey **all = arena_alloc(&keys->arena, (item->n_keys + 1) * sizeof(void *));
+    ProtobufCBinaryData *materials =
+        arena_alloc(&keys->arena, key->n_versions * sizeof(*materials));
+    uint8_t *bytes = arena_alloc(&keys->arena, key->n_versions * KEYRING_KEY);
+    enum errc code = keys->arena.failed ? ERR_NO_MEMORY : OK;
+
+    for (size_t i = 0; code == OK && i < key->n_versions; i++) {
+        const struct keyring_binding binding = kms_binding(account_of(keys), key, key->versions[i]);
+
+        materials[i] = (ProtobufCBinaryData){.len = KEYRING_KEY, .data = bytes + i * KEYRING_KEY};
+        code = keyring_unwrap_key(keys->message->keyring, &binding, materials[i].data);
+        key->versions[i]->has_wrapped = key->versions[i]->has_root = false;
+    }
+    if (code != OK) {
+        return code;
+    }
+    redoubt__wire_key__init(wire);
+    wire->key = key;
+    wire->materials = materials;
+    wire->n_materials = key->n_versions;
+    for (size_t i = 0; i < item->n_keys; i++) {
+        all[i] = item->keys[i];
+    }
+    all[item->n_keys++] = wire;
+    item->keys = all;
+    return OK;
+}
+
+/* Makes sure that the receiver has a shared key before it applies the item. */
+static enum errc require(struct page_keys *keys, struct page_key *entry) {
+    const uint64_t stamp = entry->stamp != 0 ? entry->stamp : UINT64_MAX;
+    Redoubt__Key *key = NULL;
+
+    keys->newest = stamp > keys->newest ? stamp : keys->newest;
+    if (entry->is_sent || (entry->stamp != 0 && entry->stamp <= keys->known)) {
+        return OK;
+    }
+    entry->is_sent = true;
+    enum errc code = view_key(keys->message->view, account_of(keys), entry->id, &key);
+
+    code = keep(keys, key, code);
+    return code == OK ? attach(keys, key) : code;
+}
+
+/* --- keys, aliases and grants --- */
+
+/* Reads the state of an alias or a grant into the item. *ret_key is NULL if the item is absent. */
+static enum errc read_part(struct page_keys *keys, const struct key_item *place,
+                           const char **ret_key) {
+    const struct view *view = keys->message->view;
+    Redoubt__WireItem *item = keys->item;
+    AUTO(text_release) char *target = NULL;
+    enum errc code = OK;
+
+    *ret_key = place->name;
+    if (place->kind == KEY_ITEM_GRANT) {
+        code = view_grant(view, account_of(keys), place->name, place->grant_id, &item->grant);
+        *ret_key = item->grant != NULL ? place->name : NULL;
+        return keep(keys, item->grant, code);
+    }
+    if (place->kind == KEY_ITEM_ALIAS) {
+        code = view_alias(view, account_of(keys), place->name, &target);
+        *ret_key = item->alias_target = target != NULL ? arena_strdup(&keys->arena, target) : NULL;
+    }
+    return keys->arena.failed ? ERR_NO_MEMORY : code;
+}
+
+enum errc page_keys_fill_item(struct page_keys *keys) {
+    Redoubt__WireItem *item = keys->item;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    struct page_key *entry = NULL;
+    struct key_item place;
+    const char *key_id = NULL;
+    enum errc code = item->generation != 0 && key_item_parse(item->name, &place)
+                         ? read_part(keys, &place, &key_id)
+                         : OK;
+
+    if (code == OK && key_id != NULL) {
+        code = view_key(keys->message->view, account_of(keys), key_id, &key);
+    }
+    if (code != OK || !group_owns_key(keys->message->group, key)) {
+        FIELD_SET(item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
+        item->alias_target = NULL;
+        item->grant = NULL;
+        return code;
+    }
+    FIELD_SET(item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT);
+    code = find_key(keys, key->id, &entry);
+    if (code == OK && place.kind == KEY_ITEM_KEY) {
+        entry->is_sent = false;
+    }
+    keys->known = 0; /* these items are rare, and have no way to ask for a missing key */
+    return code == OK ? require(keys, entry) : code;
+}
+
+/* --- values --- */
+
+static void add_id(Redoubt__WireValue *value, const char *id) {
+    for (size_t i = 0; i < value->n_key_ids; i++) {
+        if (strcmp(value->key_ids[i], id) == 0) {
+            return;
+        }
+    }
+    value->key_ids[value->n_key_ids++] = (char *)(uintptr_t)id;
+}
+
+enum errc page_keys_fill_value(struct page_keys *keys, const Redoubt__Secret *secret,
+                               const Redoubt__Sealed *sealed, Redoubt__WireValue *value) {
+    const char *own_id = secret->group->key_id;
+    const char *destroyed = NULL;
+    bool has_shared = own_id != NULL;
+    enum errc code = OK;
+
+    value->key_ids = arena_alloc(&keys->arena, (sealed->n_others + 1) * sizeof(char *));
+    for (size_t i = 0; code == OK && value->key_ids != NULL && i <= sealed->n_others; i++) {
+        struct page_key *key = NULL;
+
+        if (value->n_key_ids > 0 && keys->former_bytes > FORMER_BYTES_MAX) {
+            break;
+        }
+        code = find_key(keys, (i == 0 ? sealed : sealed->others[i - 1])->key_id, &key);
+        if (code == OK && key->kind == KEY_REGIONAL && own_id != NULL) {
+            code = find_key(keys, own_id, &key);
+        }
+        if (code == OK && key->kind == KEY_DESTROYED) {
+            destroyed = key->id;
+        } else if (code == OK) {
+            keys->former_bytes += value->n_key_ids > 0 ? sealed->ciphertext.len : 0;
+            add_id(value, key->kind == KEY_SHARED    ? key->id
+                          : key->kind == KEY_DEFAULT ? VAULT_DEFAULT_ALIAS
+                                                     : "");
+            has_shared = has_shared || key->kind == KEY_SHARED;
+            code = key->kind == KEY_SHARED ? require(keys, key) : OK;
+        }
+    }
+    if (code != OK || value->key_ids == NULL) {
+        return code != OK ? code : ERR_NO_MEMORY;
+    }
+    if (value->n_key_ids == 0) {
+        add_id(value, destroyed);
+        FIELD_SET(value, is_destroyed, true);
+    } else if (!has_shared) {
+        value->n_key_ids = 0;
+    }
+    return OK;
+}
