@@ -40,7 +40,7 @@ set(QUICK any_node backup crash golden health lost_regions readme replication ro
 # Only the tests of packaging and of other projects' tools may stay outside CI, and the one that takes the whole machine for ten minutes.
 set(CLIENTS tools_go tools_java tools_python tools_rust)
 set(ALL false_alarms helm install kit_downloads packages portable
-    signing_helper tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault ${CLIENTS})
+    signing_helper tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault ${CLIENTS})
 
 # These files never run under AddressSanitizer and UndefinedBehaviorSanitizer. They measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
@@ -48,7 +48,7 @@ set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_mom
     dev_moves dev_nodes directory false_alarms faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
-    database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
+    database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
     guarantees soak tools_vault upgrade portable ${CLIENTS})
 # A process starts slowly under the sanitizers, so CI uses them only for the files in this list. Those files send bad input or cover the main paths.
 # CI runs all other files with the release build, and the tier all repeats them under the sanitizers.
@@ -87,14 +87,14 @@ needs("zsh;fish;mandoc;man-db" help)
 needs("curl;jq" backup_page helm manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
 needs(mount audit authorities proxies backup_targets databases full_disk monitoring runbooks_machines)
 needs("mount;e2fsprogs" backup_target_faults sick_nodes)
-needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
+needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
 needs(g++ tools_sdks)
 needs(iproute2 ${CLIENTS})
 needs("maven;default-jdk-headless;postgresql" tools_java)
 needs("python3-pip;python3-venv" tools_python)
 needs(python3-pip tools_keys)
 needs("python3-pip;python3-venv;maven;default-jdk-headless" kit_downloads)
-needs(nginx-light history_groups)
+needs(nginx-light history_groups tools_group_keys)
 needs("iproute2;golang-go;ca-certificates" soak)
 needs("build-essential;debhelper;rpm;mmdebstrap;systemd;systemd-container;skopeo;umoci" packages portable)
 needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd)
@@ -103,7 +103,7 @@ needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgres
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
-set(COSTS packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
+set(COSTS packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_keys=90 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
     crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=130 backup_targets=120 history_members=120
     damaged_stores=110 sick_nodes=110 directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
     canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80

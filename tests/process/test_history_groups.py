@@ -16,10 +16,10 @@ import time
 import pytest
 
 import groups
+from balancer import round_robin
 from cluster import BINARY, REGIONS, Cluster, eventually
 from databases import free_port
 from history import NO_SECRET, OK, REFUSED, UNKNOWN, History, Operation, Violation
-from machine import lacks
 from nemesis import REGION, Client, Nemesis, Secrets, endure, final_looks, judge_is_awake, same_everywhere
 from seed import IS_LONG
 
@@ -27,7 +27,6 @@ pytestmark = pytest.mark.never_repeated("a history checker")
 
 SWITCHOVERS = int(os.environ.get("REDOUBT_SWITCHOVERS", 200 if IS_LONG else 15))
 CLIENTS = 4
-NGINX = "/usr/sbin/nginx"
 RELAYED = "+"  # follows the name of a node that lacked the secret, and passed a read to the signing region
 MOVE_SECONDS = 120  # longer than a handover that times out
 
@@ -45,30 +44,9 @@ class Balanced(Cluster):
 
     @contextlib.contextmanager
     def balancer(self):
-        folder = self.folder / "nginx"
-        folder.mkdir()
-        (folder / "nginx.conf").write_text(f"""
-            master_process off; daemon off; pid {folder}/pid; error_log {folder}/log;
-            events {{ }}
-            http {{
-                access_log off;
-                {" ".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))}
-                upstream nodes {{ {" ".join(f"server {address} fail_timeout=1s;" for address in self.addresses)} }}
-                server {{
-                    listen 127.0.0.1:{self.balancer_port};
-                    location / {{
-                        proxy_pass http://nodes; proxy_http_version 1.1; proxy_set_header Host $http_host;
-                        add_header x-upstream $upstream_addr always;
-                    }}
-                }}
-            }}""")
-        process = subprocess.Popen([NGINX, "-e", folder / "log", "-p", folder, "-c", folder / "nginx.conf"])
-        try:
+        with round_robin(self.folder / "nginx", self.balancer_port, self.addresses):
             eventually(lambda: self.health("balancer")[0] == 200, what="nginx answers")
             yield
-        finally:
-            process.kill()
-            process.wait()
 
 
 class Application(Client):
@@ -236,8 +214,6 @@ def test_a_lagging_node_does_not_relay_the_read_of_its_regions_write():
 
 
 def test_switchovers():
-    if not os.path.exists(NGINX):
-        lacks("nginx")
     with Balanced() as cluster:
         cluster.start()
         groups.create(cluster)
