@@ -1,6 +1,7 @@
 #include "replication/groups/group_detector.h"
 
 #include "base/log.h"
+#include "base/shifted_world.h"
 #include "replication/groups/group_audit.h"
 #include "replication/groups/group_probes.h"
 #include "replication/wire.h"
@@ -204,8 +205,11 @@ static enum errc visit_group(struct group_detector *detector, const struct view 
                              struct bulletin *bulletin) {
     struct watched_group *watched = &detector->groups[index];
     const Redoubt__Group *group = bulletin->groups->items[index];
-    struct group_scene scene = {
-        .region = detector->options->region, .group = group, .now_ms = detector->round_ms};
+    const struct world *world = detector->options->world;
+    struct group_scene scene = {.region = detector->options->region,
+                                .group = group,
+                                .now_ms = detector->round_ms,
+                                .wall_ms = world_wall_ms(world) - world_shift_ms(world)};
     AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
     enum errc code = view_group_log(view, group->id, &log);
 

@@ -162,6 +162,25 @@ static uint64_t unable_grace_ms(const struct group_witness *witness) {
                                               : HEALTH_UNABLE_MAX_MS;
 }
 
+static bool clock_is_within(const struct group_scene *scene, const Redoubt__GroupOpinion *opinion,
+                            int64_t ms) {
+    return opinion->wall_ms >= scene->wall_ms - ms && opinion->wall_ms <= scene->wall_ms + ms;
+}
+
+/* A primary with a wrong clock refuses every signature. A majority must agree on the time, because
+ * members whose clocks all differ would depose each other forever. */
+static bool has_wrong_clock(const struct group_scene *scene, const Redoubt__GroupOpinion *primary) {
+    size_t n_agreeing = 1;
+
+    for (size_t i = 0; i < scene->n_witnesses; i++) {
+        const Redoubt__GroupOpinion *opinion = current_opinion(scene, &scene->witnesses[i]);
+
+        n_agreeing += opinion != NULL && clock_is_within(scene, opinion, LIMIT_CLOCK_OFF_MS);
+    }
+    return primary->has_wall_ms && !clock_is_within(scene, primary, LIMIT_CLOCK_APART_MS) &&
+           n_agreeing >= group_majority(scene->group->config);
+}
+
 static enum group_suspicion suspect_other(struct group_watch *watch,
                                           const struct group_scene *scene) {
     const struct group_witness *witness = find_witness(scene, scene->group->promised->region);
@@ -175,7 +194,8 @@ static enum group_suspicion suspect_other(struct group_watch *watch,
     const enum group_suspicion lost =
         suspect_contact(&witness->contact, watch->began_ms, scene->now_ms);
 
-    if (opinion != NULL && opinion->duty == REDOUBT__GROUP_DUTY__GROUP_DUTY_PRIMARY) {
+    if (opinion != NULL && opinion->duty == REDOUBT__GROUP_DUTY__GROUP_DUTY_PRIMARY &&
+        !has_wrong_clock(scene, opinion)) {
         watch->served_ms = later(watch->served_ms, witness->heard_ms);
     }
     if (lost != SUSPICION_NONE) {
@@ -307,6 +327,7 @@ bool group_health_evaluate(struct group_watch *watch, const struct group_scene *
     FIELD_SET(ret, is_voter,
               group->has_copy && group_has_voter(group->config, scene->region) &&
                   !group_is_recovering(group, scene->log));
+    FIELD_SET(ret, wall_ms, scene->wall_ms);
     FIELD_SET(ret, has_failed, scene->log->failed > 0);
     FIELD_SET(ret, is_missing, suspicion != SUSPICION_NONE && suspicion != SUSPICION_FENCED);
 

@@ -1,5 +1,6 @@
 /* Decides when a region should become a candidate in an automatic failover group (GROUPS.md,
- * "Automatic failover"). The functions do no I/O and read no clock. All times are monotonic. */
+ * "Automatic failover"). The functions do no I/O and read no clock. All times but `wall_ms` are
+ * monotonic. */
 #ifndef REPLICATION_GROUPS_GROUP_HEALTH_H
 #define REPLICATION_GROUPS_GROUP_HEALTH_H
 
@@ -59,6 +60,7 @@ struct group_scene {
     const Redoubt__GroupLog *log;
     uint64_t head;
     uint64_t now_ms;
+    int64_t wall_ms; /* the clock with which this region checks signatures */
     struct group_witness witnesses[LIMIT_GROUP_MEMBERS];
     size_t n_witnesses;
 };

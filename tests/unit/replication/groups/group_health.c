@@ -25,6 +25,7 @@ struct member {
     Redoubt__GroupLog log;
     Redoubt__GroupPeer peers[MEMBERS_MAX], *peer_ptrs[MEMBERS_MAX];
     uint64_t head;
+    int64_t clock_offset_ms;
     struct group_watch watch;
     Redoubt__GroupOpinion opinion;
     struct group_witness witnesses[MEMBERS_MAX];
@@ -71,7 +72,8 @@ static void evaluate(unsigned self) {
                                 .group = &member->group,
                                 .log = &member->log,
                                 .head = member->head,
-                                .now_ms = t.now_ms};
+                                .now_ms = t.now_ms,
+                                .wall_ms = (int64_t)t.now_ms + member->clock_offset_ms};
 
     for (unsigned i = 0; i < t.n; i++) {
         if (i != self) {
@@ -218,6 +220,25 @@ static void test_slow_elections_get_a_longer_grace(void **state) {
         t.members[B].heard[A].election_ms = t.members[C].heard[A].election_ms = cases[i].timeout_ms;
         t.members[A].condition = LEADERLESS;
         expect(B, SUSPICION_UNABLE, cases[i].grace_ms);
+    }
+}
+
+static void test_only_a_majority_with_one_time_deposes_a_wrong_clock(void **state) {
+    for (int sign = -1; sign <= 1; sign += 2) {
+        const int64_t wrong_ms = sign * (int64_t)(LIMIT_CLOCK_APART_MS + 1000);
+
+        begin(3);
+        t.members[A].clock_offset_ms = wrong_ms / 2;
+        assert_int_equal(run(LONG_MS), NOBODY);
+        t.members[A].clock_offset_ms = 0;
+        t.members[B].clock_offset_ms = wrong_ms;
+        assert_int_equal(run(LONG_MS), NOBODY);
+        t.members[C].clock_offset_ms = -wrong_ms;
+        assert_int_equal(run(LONG_MS), NOBODY);
+        t.members[B].clock_offset_ms = t.members[C].clock_offset_ms = 0;
+        assert_int_equal(run(LONG_MS), NOBODY);
+        t.members[A].clock_offset_ms = wrong_ms;
+        expect(B, SUSPICION_UNABLE, HEALTH_UNABLE_MS);
     }
 }
 
@@ -463,6 +484,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_kind_of_loss_has_its_grace),
         cmocka_unit_test(test_slow_elections_get_a_longer_grace),
+        cmocka_unit_test(test_only_a_majority_with_one_time_deposes_a_wrong_clock),
         cmocka_unit_test(test_one_refusal_is_not_enough),
         cmocka_unit_test(test_no_single_link_causes_a_failover),
         cmocka_unit_test(test_a_cut_that_moves_causes_no_failover),
