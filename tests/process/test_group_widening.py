@@ -19,6 +19,7 @@ def try_update(cluster, *options):
     return done.stdout + done.stderr
 
 
+@pytest.mark.also_real
 def test_a_group_grows_to_the_whole_account_while_it_takes_writes():
     with deployment(has_faults=False) as cluster:
         client, key, names = cluster.client(EAST), create_key(cluster), [f"other/{number}" for number in range(600)]

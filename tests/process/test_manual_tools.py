@@ -31,6 +31,7 @@ def test_keys(place):
     dev, machines = place
     trust = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}]}
     client(dev, "iam").create_role(RoleName="app", AssumeRolePolicyDocument=json.dumps(trust))
+    machines.run(f"redoubt failover-group create apps --prefix app/ --regions {','.join(dev.regions)} --endpoint $AWS_ENDPOINT_URL")
     machines.follow((DOCS / "keys.md").read_text())
     assert client(dev, "kms").describe_key(KeyId="alias/payments")["KeyMetadata"]["KeyState"] == "PendingDeletion"
 
