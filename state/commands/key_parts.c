@@ -47,13 +47,20 @@ bool key_parts_next(struct txn *txn, const char *account, const Redoubt__Key *ke
     return parts->n_grants > 0;
 }
 
-struct key_parts key_parts_read(struct txn *txn, const char *account, const Redoubt__Key *key) {
+struct key_parts key_parts_read_grants(struct txn *txn, const char *account,
+                                       const Redoubt__Key *key) {
     struct key_parts parts = {.grants =
                                   must_calloc(LIMIT_GRANTS_AT_ONCE, sizeof(Redoubt__Grant *))};
+
+    (void)key_parts_next(txn, account, key, &parts);
+    return parts;
+}
+
+struct key_parts key_parts_read(struct txn *txn, const char *account, const Redoubt__Key *key) {
+    struct key_parts parts = key_parts_read_grants(txn, account, key);
     struct alias_scan scan = {.key_id = key->id, .parts = &parts};
 
     CHECK(view_each_alias(txn_view(txn), account, "", collect_alias, &scan) == OK);
-    (void)key_parts_next(txn, account, key, &parts);
     return parts;
 }
 

@@ -15,7 +15,10 @@ struct key_parts {
     size_t n_grants;
 };
 
-/* Reads all aliases, and the first LIMIT_GRANTS_AT_ONCE grants. */
+/* Reads the first LIMIT_GRANTS_AT_ONCE grants. */
+struct key_parts key_parts_read_grants(struct txn *txn, const char *account,
+                                       const Redoubt__Key *key);
+/* Reads the aliases too, which takes a scan of all aliases of the account. */
 struct key_parts key_parts_read(struct txn *txn, const char *account, const Redoubt__Key *key);
 /* Replaces the grants by the ones that follow them. Returns false if there are no more. */
 bool key_parts_next(struct txn *txn, const char *account, const Redoubt__Key *key,

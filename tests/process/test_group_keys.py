@@ -454,17 +454,20 @@ def test_a_member_that_has_lost_data_gets_the_keys_back_and_revives_no_grant(dam
         groups.switchover(cluster, EAST)
 
 
-def test_a_member_that_returns_to_the_group_forgets_its_own_grants():
+def test_a_member_that_returns_to_the_group_forgets_its_own_grants_and_aliases():
     with deployment(("--take-keys",), has_faults=False) as cluster:
         site, key = Site(cluster), create_key(cluster)
         user = site.user(allow("secretsmanager:*"))
+        site.kms[EAST].create_alias(AliasName="alias/shared", TargetKeyId=key)
         site.secret("app/keyed", KmsKeyId=key)
         update(cluster, "--remove-region", EUROPE, "--drop-name", EUROPE)
         eventually(lambda: groups.command(cluster, EUROPE, "failover-group", "list")["groups"] == [], what="the end of the membership")
         site.kms[EUROPE].create_grant(KeyId=arn_in(EUROPE, key), GranteePrincipal=user.arn, Operations=["Decrypt"])
         assert user.outcome("GetSecretValue", EUROPE, SecretId="app/keyed") == "ok"
+        site.kms[EUROPE].create_alias(AliasName="alias/own", TargetKeyId=arn_in(EUROPE, key))
         update(cluster, "--add-region", EUROPE)
         assert user.reads("app/keyed") == set() and reads(cluster, "app/keyed") == {"hush"}
+        assert [row["AliasName"] for row in site.kms[EUROPE].list_aliases(KeyId=key)["Aliases"]] == ["alias/shared"]
 
 
 @pytest.mark.only_simulated

@@ -399,8 +399,8 @@ static bool needs_every_item(const struct group_work *work) {
            (work->log->needs_majority && work->context->level >= LEVEL_OF_TRUSTED_RESTARTS);
 }
 
-bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
-                       const Redoubt__GroupPeer *sender) {
+static bool apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
+                        const Redoubt__GroupPeer *sender) {
     const bool is_from_primary = group_is_led_by(work->group, sender->region);
     const char *account = work->group->config->account;
     size_t kept_bytes = 0;
@@ -431,4 +431,12 @@ bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *ite
         are_all_applied = group_apply_item(&arrival) && are_all_applied;
     }
     return are_all_applied || is_from_primary || !needs_every_item(work);
+}
+
+bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
+                       const Redoubt__GroupPeer *sender) {
+    const bool is_complete = apply_items(work, items, n, sender);
+
+    group_key_aliases_sweep(work);
+    return is_complete;
 }

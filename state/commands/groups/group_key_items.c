@@ -8,6 +8,8 @@
 #include "storage/groups/owned_keys.h"
 #include "storage/vault.h"
 
+#include <stdlib.h>
+
 static const char *account_of(const struct group_work *work) {
     return work->group->config->account;
 }
@@ -31,17 +33,14 @@ static void store(const struct group_work *work, Redoubt__Key *key) {
 
 /* --- keys --- */
 
-/* Deletes a key's aliases and grants, except perhaps for the items of the group. The caller stores
- * the key, which has the new number of grants. */
-static void drop_parts(const struct group_work *work, Redoubt__Key *key, bool keeps_items) {
+/* Deletes a key's grants, except perhaps for the items of the group, and leaves its aliases to the
+ * sweep. The caller stores the key, which has the new number of grants. */
+static void drop_parts(struct group_work *work, Redoubt__Key *key, bool keeps_items) {
     const char *account = account_of(work);
-    AUTO(key_parts_fini) struct key_parts parts = key_parts_read(work->txn, account, key);
+    AUTO(key_parts_fini) struct key_parts parts = key_parts_read_grants(work->txn, account, key);
 
-    for (size_t i = 0; i < parts.n_aliases; i++) {
-        if (!keeps_items || !is_item(work, key_item_of_alias(parts.aliases[i]))) {
-            txn_delete_alias(work->txn, account, parts.aliases[i]);
-        }
-    }
+    work->swept_keys = must_realloc(work->swept_keys, work->n_swept_keys + 1, sizeof(char *));
+    work->swept_keys[work->n_swept_keys++] = text_dup(key->id);
     do {
         for (size_t i = 0; i < parts.n_grants; i++) {
             if (!keeps_items || !is_item(work, key_item_of_grant(key->id, parts.grants[i]->id))) {
@@ -68,7 +67,7 @@ static bool add_versions(Redoubt__Key *key, const Redoubt__Key *other) {
 
 /* Stores `theirs` in place of `local`, which may be NULL. The material, the revision and the number
  * of grants are this region's. */
-static void replace_key(const struct group_work *work, const Redoubt__Key *theirs,
+static void replace_key(struct group_work *work, const Redoubt__Key *theirs,
                         const Redoubt__Key *local) {
     Redoubt__Key merged = *theirs;
 
@@ -96,7 +95,7 @@ static bool key_fits(const struct group_work *work, const Redoubt__Key *theirs,
 }
 
 /* A key without a record but with a row has been deleted, and must not come back. */
-static void attach_key(const struct group_work *work, const Redoubt__Key *theirs) {
+static void attach_key(struct group_work *work, const Redoubt__Key *theirs) {
     AUTO(key_release) Redoubt__Key *local = state_key(work->txn, account_of(work), theirs->id);
     const bool is_logged = has_row(work, key_item_of_key(theirs->id));
 
@@ -132,7 +131,7 @@ static void release_key(const struct group_work *work, Redoubt__Key *key) {
 /* A key is destroyed only if no history that this region knows contradicts the deletion. Otherwise
  * it stays as a regional key, because it may be the only way to decrypt something. That key is
  * disabled, unless the group has merely lost its creation. */
-static void remove_key(const struct group_work *work, const Redoubt__InboundItem *item,
+static void remove_key(struct group_work *work, const Redoubt__InboundItem *item,
                        Redoubt__Key *local, bool is_suspect) {
     const bool is_logged = item->generation != 0;
 
@@ -145,8 +144,8 @@ static void remove_key(const struct group_work *work, const Redoubt__InboundItem
     }
 }
 
-static bool apply_key(const struct group_work *work, const Redoubt__InboundItem *item,
-                      const char *key_id, bool is_suspect) {
+static bool apply_key(struct group_work *work, const Redoubt__InboundItem *item, const char *key_id,
+                      bool is_suspect) {
     AUTO(key_release) Redoubt__Key *local = state_key(work->txn, account_of(work), key_id);
     const Redoubt__Key *theirs = item->n_keys == 1 ? item->keys[0] : NULL;
 
@@ -201,6 +200,48 @@ static bool apply_alias(const struct group_work *work, const Redoubt__InboundIte
         txn_delete_alias(work->txn, account_of(work), alias);
     }
     return true;
+}
+
+struct sweep {
+    const struct group_work *work;
+    char **aliases;
+    size_t n_aliases;
+};
+
+static int compare_ids(const void *a, const void *b) {
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static bool collect_swept(void *arg, const char *alias, const char *key_id) {
+    struct sweep *sweep = arg;
+    const struct group_work *work = sweep->work;
+
+    if (bsearch(&key_id, work->swept_keys, work->n_swept_keys, sizeof(char *), compare_ids) !=
+        NULL) {
+        sweep->aliases = must_realloc(sweep->aliases, sweep->n_aliases + 1, sizeof(char *));
+        sweep->aliases[sweep->n_aliases++] = text_dup(alias);
+    }
+    return true;
+}
+
+void group_key_aliases_sweep(struct group_work *work) {
+    struct sweep sweep = {.work = work};
+
+    if (work->n_swept_keys == 0) {
+        return;
+    }
+    qsort(work->swept_keys, work->n_swept_keys, sizeof(char *), compare_ids);
+    CHECK(view_each_alias(txn_view(work->txn), account_of(work), "", collect_swept, &sweep) == OK);
+    for (size_t i = 0; i < sweep.n_aliases; i++) {
+        const char *alias = sweep.aliases[i];
+        AUTO(text_release) char *key_id = state_alias(work->txn, account_of(work), alias);
+
+        if (!is_shared_key(work, key_id) || !is_item(work, key_item_of_alias(alias))) {
+            txn_delete_alias(work->txn, account_of(work), alias);
+        }
+    }
+    texts_free(&sweep.aliases, &sweep.n_aliases);
+    texts_free(&work->swept_keys, &work->n_swept_keys);
 }
 
 /* A grant never changes, so it is only created or deleted. */

@@ -18,6 +18,10 @@ MUSTCHECK bool group_keys_attach(struct group_work *work, const Redoubt__Inbound
 Redoubt__Verdict group_key_item_apply(struct group_work *work, const Redoubt__InboundItem *item,
                                       bool is_suspect);
 
+/* Ends a page. It deletes the aliases of the keys that the page has deleted, and the regional
+ * aliases of the keys that it has brought back into the group. One scan serves all these keys. */
+void group_key_aliases_sweep(struct group_work *work);
+
 /* Makes a key regional when this region erases the key's row, because it has left the group. */
 void group_key_item_release(struct group_work *work, const char *name);
 

@@ -15,6 +15,8 @@ struct group_work {
     Redoubt__Groups *groups; /* owned */
     Redoubt__Group *group;   /* one of `groups`; NULL if this region is not a member */
     Redoubt__GroupLog *log;  /* owned; present with `group` */
+    char **swept_keys;       /* owned; the ids for group_key_aliases_sweep */
+    size_t n_swept_keys;
 };
 
 /* The caller owns the result, which is NULL if this region has no groups. */
