@@ -185,6 +185,11 @@ class Ciphertext(Fact):
         answer = client.call("kms:Decrypt", CiphertextBlob=self.blob)
         return "decrypts" if answer.is_ok else None if answer.is_unavailable else MISSING, answer.region
 
+    def shows(self, client, floor):
+        """A key whose creation a failover may have lost is regional, and gives no answer while its region is away."""
+        is_shown, state = super().shows(client, floor)
+        return is_shown or floor == 0, state
+
 
 class KeyAccess(Fact):
     """Whether the reader may use the key of a secret."""

@@ -19,7 +19,7 @@ import simulator  # noqa: E402
 import workloads  # noqa: E402
 from client import Balancer, Client  # noqa: E402
 from deployment import Deployment  # noqa: E402
-from facts import CANARY, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
+from facts import CANARY, REFUSED, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
 from functions import Functions  # noqa: E402
 from health import RECOVERY_SECONDS  # noqa: E402
 from nemesis import Nemesis  # noqa: E402
@@ -62,6 +62,7 @@ class World:
         nemesis, signing_region = self.nemesis, self.plan.signing_region
         present = {"restarted": nemesis.restarted, "impaired": nemesis.active,
                    "signing-region-removed": signing_region not in self.deployment.members,
+                   "first-home-removed": self.plan.members[0] not in self.deployment.members,
                    "signing-region-away": signing_region not in map(self.deployment.region_of, nemesis.serving_nodes()),
                    "home-moved": any("directory.move" in line for _, line in self.deployment.logs())}
         return {*self.circumstances, *(f"during-{fault.kind}" for fault in nemesis.active), *(word for word, is_true in present.items() if is_true)}
@@ -76,7 +77,7 @@ class World:
         if not fact.is_retired:
             fact.is_retired = True
             present = {"seen-by-majority": fact.was_seen_by_majority(), "keyed": fact.is_keyed, "unanswered": state is None,
-                       "wrong-state": state is not None}
+                       "wrong-state": state is not None, "refused": state == REFUSED}
             self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [word for word, is_true in present.items() if is_true])
 
     def note_destruction(self, region):
