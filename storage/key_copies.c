@@ -71,6 +71,7 @@ enum { DATE_BYTES = 64 * (LIVES_MAX + 2) };
 
 struct collector {
     const struct view *view;
+    const Redoubt__Groups *groups; /* may be NULL */
     struct arena *arena;
     Redoubt__KeyCopies *copies;
     size_t bytes;
@@ -174,14 +175,12 @@ static bool take_policy(struct collector *collector, const char *policy, Redoubt
 static bool take_key(void *arg, const char *account, const Redoubt__Key *key) {
     struct collector *collector = arg;
     struct arena *arena = collector->arena;
-    bool is_owned = false;
-
-    collector->code = view_key_is_owned(collector->view, key, &is_owned);
+    const bool is_regional = groups_find_owner(collector->groups, key) == NULL;
     Redoubt__KeyCopy *copy =
-        key->is_customers && !is_owned ? arena_alloc(arena, sizeof(*copy)) : NULL;
+        key->is_customers && is_regional ? arena_alloc(arena, sizeof(*copy)) : NULL;
 
-    if (copy == NULL || collector->code != OK) {
-        return !arena->failed && collector->code == OK;
+    if (copy == NULL) {
+        return !arena->failed;
     }
     redoubt__key_copy__init(copy);
     copy->account = arena_strdup(arena, account);
@@ -239,15 +238,17 @@ static bool take_alias(void *arg, const char *alias, const char *key_id) {
 
 enum errc key_copies_of_own_keys(const struct view *view, const char *region, struct arena *arena,
                                  Redoubt__KeyCopies *ret) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    enum errc code = view_groups(view, &groups);
     struct collector collector = {.view = view,
+                                  .groups = groups,
                                   .arena = arena,
                                   .copies = ret,
                                   .bytes = strlen(region) + 2 * FIELD_OVERHEAD + DATE_BYTES};
 
     redoubt__key_copies__init(ret);
     ret->region = arena_strdup(arena, region);
-    enum errc code = view_each_key(view, NULL, "", take_key, &collector);
-
+    code = code == OK ? view_each_key(view, NULL, "", take_key, &collector) : code;
     code = code == OK ? collector.code : code;
     for (size_t i = 0; code == OK && !ret->is_too_large && !arena->failed && i < ret->n_keys; i++) {
         if (i == 0 || strcmp(ret->keys[i]->account, collector.account) != 0) {

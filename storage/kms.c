@@ -51,7 +51,8 @@ static bool note_rotation(Redoubt__Key *key, uint32_t number, int64_t now_ms, bo
     return true;
 }
 
-/* A counter would give a number a second time after a failover has lost a rotation. */
+/* The versions of a group's key get random numbers. With a counter, a new primary would reuse the
+ * number of a rotation that the failover has lost. */
 static uint32_t next_number(const struct world *world, const Redoubt__Key *key) {
     uint32_t number = key->versions[key->n_versions - 1]->number;
 

@@ -117,8 +117,9 @@ static enum errc resolve_id(const struct view *view, const char *account, const 
     return OK;
 }
 
-/* A secret goes on naming a group's key by any member's ARN, also after the group has ended. The
- * API checks the region when a caller names the key. */
+/* Accepts the ARN of another region only for a key that a failover group owns or has owned. A
+ * secret stores the ARN that its client gave, which may name any member, and that ARN must still
+ * resolve after the group is deleted. The API checks that the region of a new ARN is a member. */
 static enum errc check_shared(const struct view *view, const char *account, const char *key_id,
                               struct err *err) {
     Redoubt__Key *key = NULL;

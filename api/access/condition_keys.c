@@ -216,7 +216,7 @@ static const char *referer(const struct subject *subject) {
 /* Returns the ARN that a failover group's key has in the client's signing region, or NULL. */
 static const char *owned_key_arn(struct op_context *context, const char *account,
                                  const char *name) {
-    const char *region = context->key_region != NULL ? context->key_region : context->signed_region;
+    const char *region = kms_client_region(context);
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     AUTO(key_release) Redoubt__Key *key = NULL;
 

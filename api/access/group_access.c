@@ -1,5 +1,6 @@
 #include "api/access/group_access.h"
 
+#include "api/access/kms_key.h"
 #include "model/partition.h"
 #include "model/policy_evaluate.h"
 #include "model/secret_id.h"
@@ -272,7 +273,7 @@ static enum errc narrow_to_key(struct op_context *context, const struct op_targe
     const Redoubt__Group *group = target->key != NULL
                                       ? groups_find_owner(groups, target->key)
                                       : groups_find_keys(groups, owner_of(context, target));
-    const char *from = context->key_region != NULL ? context->key_region : context->signed_region;
+    const char *from = kms_client_region(context);
     struct policy_principal caller;
     const struct policy_request bounded = bounded_by(policies, request, &caller);
 
@@ -308,7 +309,7 @@ static enum errc narrow_in_group(struct op_context *context, const Redoubt__Grou
                                  const struct policy_request *request,
                                  struct access_decision *decision) {
     const Redoubt__GroupConfig *config = group->config;
-    const char *from = context->key_region != NULL ? context->key_region : context->signed_region;
+    const char *from = kms_client_region(context);
     struct policy_principal caller;
     const struct policy_request bounded = bounded_by(policies, request, &caller);
     struct in_member requests = {.unnamed = request_in(&bounded,

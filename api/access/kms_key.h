@@ -18,6 +18,13 @@ MUSTCHECK enum errc kms_find_named(struct op_context *context, const char *text,
 /* Returns the region in the ARNs of keys. A member of a failover group answers a KMS call as the
  * signing region would. */
 const char *kms_region(const struct op_context *context);
+
+/* Returns the region that the client has signed for, also while the primary checks a write under
+ * its own name. Policies see the ARNs of a group's keys in that region. */
+static inline const char *kms_client_region(const struct op_context *context) {
+    return context->key_region != NULL ? context->key_region : context->signed_region;
+}
+
 /* Sets *ret to false for a regional key or alias if this region answers for another member. */
 MUSTCHECK enum errc kms_is_visible(struct op_context *context, const char *account,
                                    const char *key_id, bool *ret);

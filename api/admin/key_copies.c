@@ -15,7 +15,8 @@
     IN_TEXT(X, principal, F_LOCAL, LIMIT_REGION_NAME)
 OP_IN(IN)
 
-/* Unchanged keys at a later position of one life need not be stored. */
+/* Returns false if the copies differ from the stored ones only in the log position at which they
+ * were made. */
 static bool are_news(struct task *task, const Redoubt__KeyCopies *stored,
                      const Redoubt__KeyCopies *copies) {
     Redoubt__KeyCopies undated = *copies;

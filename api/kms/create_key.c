@@ -77,7 +77,7 @@ static enum errc check_kind(struct op_context *context, const struct in *in) {
     return OK;
 }
 
-/* Gives a new single-Region key to the account's failover group, if that group takes keys. */
+/* Makes the account's failover group the owner of a new key, if that group has --take-keys. */
 static enum errc choose_owner(struct op_context *context, Redoubt__Key *key) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     const enum errc code = view_groups(context->view, &groups);

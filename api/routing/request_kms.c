@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-/* A key as a request names it. */
+/* The KMS key that a request refers to, before its id or alias has been looked up. */
 struct named_key {
     char account[LIMIT_ACCOUNT + 1];
     char name[LIMIT_ALIAS + 1]; /* an id or an alias; "" if the request names no key */

@@ -98,8 +98,8 @@ static void draft_set_key(struct draft *draft, const char *region, const char *k
     }
 }
 
-/* Sets the key that a request names. An ARN of the group's own key must be in one of its regions.
- */
+/* Puts the request's KmsKeyId into the draft. If that is the ARN of a key that the group owns, the
+ * ARN's region must be a member or a kept name. */
 static enum errc draft_name_key(struct draft *draft, struct op_context *context,
                                 const Redoubt__Group *group, const char *name) {
     AUTO(key_release) Redoubt__Key *key = NULL;

@@ -11,7 +11,7 @@
 struct key_drift_checker {
     struct {
         char region[LIMIT_REGION_NAME + 1];
-        Redoubt__KeyCopies *copies; /* NULL if the member has sent none */
+        Redoubt__KeyCopies *copies; /* NULL until the member has reported its keys */
     } members[LIMIT_PEERS];
     size_t n_members;
 };

@@ -61,9 +61,9 @@ static enum errc classify(const struct page_keys *keys, struct page_key *entry) 
         code = view_group_pending(view, id, name.text, &pending);
         entry->kind = entry->stamp != 0 || pending != NULL ? KEY_DESTROYED : KEY_REGIONAL;
     } else if (code == OK) {
-        entry->kind = key->group != NULL && key->group->id == id ? KEY_SHARED
-                      : key->is_customers                        ? KEY_REGIONAL
-                                                                 : KEY_DEFAULT;
+        entry->kind = key_is_from_group(key, id) ? KEY_SHARED
+                      : key->is_customers        ? KEY_REGIONAL
+                                                 : KEY_DEFAULT;
     }
     return code;
 }
@@ -87,7 +87,8 @@ static enum errc find_key(struct page_keys *keys, const char *id, struct page_ke
     return strchr(id, ':') == NULL ? classify(keys, *ret) : OK;
 }
 
-/* Appends `key` to the item, with its material in clear. The arena must own `key`. */
+/* Adds `key` and its decrypted material to the item that is being written. The item only points to
+ * `key`, so the page's arena must own that record. */
 static enum errc attach(struct page_keys *keys, Redoubt__Key *key) {
     Redoubt__WireItem *item = keys->item;
     Redoubt__WireKey *wire = arena_alloc(&keys->arena, sizeof(*wire));

@@ -61,8 +61,8 @@ Redoubt__Group *groups_find_keys(const Redoubt__Groups *groups, const char *acco
 }
 
 bool group_owns_key(const Redoubt__Group *group, const Redoubt__Key *key) {
-    return group != NULL && !group->is_leaving && key != NULL && key->group != NULL &&
-           key->group->id == group->id && !key->group->is_released;
+    return group != NULL && !group->is_leaving && key_is_from_group(key, group->id) &&
+           !key->group->is_released;
 }
 
 Redoubt__Group *groups_find_owner(const Redoubt__Groups *groups, const Redoubt__Key *key) {

@@ -47,10 +47,15 @@ Redoubt__Group *groups_find_owner(const Redoubt__Groups *groups, const Redoubt__
 Redoubt__Group *groups_find_item(const Redoubt__Groups *groups, const char *account,
                                  const char *name);
 
-/* `group` and `key` may be NULL. */
+/* Returns true if the group with this id owns the key, or has owned it. `key` may be NULL. */
+static inline bool key_is_from_group(const Redoubt__Key *key, uint64_t group_id) {
+    return key != NULL && key->group != NULL && key->group->id == group_id;
+}
+
+/* Returns true if the group owns the key now. `group` and `key` may be NULL. */
 bool group_owns_key(const Redoubt__Group *group, const Redoubt__Key *key);
 
-/* Reads the key that `name` means as a KmsKeyId, if the group owns that key. Otherwise *ret is
+/* `name` is a key's id, ARN or alias. Sets *ret to that key if the group owns it, and otherwise to
  * NULL. `group` and `name` may be NULL. The caller owns *ret. */
 MUSTCHECK enum errc view_owned_key(const struct view *view, const Redoubt__Group *group,
                                    const char *name, Redoubt__Key **ret);

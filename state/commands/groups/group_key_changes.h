@@ -9,12 +9,13 @@
 #include "storage/groups/owned_keys.h"
 
 /* Returns the group that owns the key which the command changes, or NULL. If there is such a group,
- * *ret is the item that the command's caller waits for. */
+ * *ret is the name of the changed key, alias or grant in the group's log. */
 const Redoubt__Group *group_of_key_command(struct txn *txn, const Redoubt__Groups *groups,
                                            uint16_t type, const ProtobufCMessage *command,
                                            struct key_item_name *ret);
 
-/* Gives a changed or deleted item the next stamp of `group`. Does nothing if `group` is NULL. */
+/* Records in the group's log that a key, an alias or a grant has been changed or deleted, so that
+ * the other members receive it. `group` is NULL for a regional key, and nothing is logged then. */
 void group_log_key_item(struct txn *txn, const struct apply_context *context,
                         const Redoubt__Group *group, struct key_item_name name);
 

@@ -18,7 +18,8 @@ static bool has_row(const struct group_work *work, struct key_item_name name) {
     return group_stamp_of(work->txn, work->group->id, name.text, NULL) != 0;
 }
 
-/* A suspect item has no row, but is pending. */
+/* Returns true if the group's log has the name. A rewind removes the name's row and makes the name
+ * pending, so a pending name counts too. */
 static bool is_item(const struct group_work *work, struct key_item_name name) {
     AUTO(group_pending_release)
     Redoubt__GroupPending *pending = group_pending_get(work, name.text);
@@ -90,7 +91,7 @@ static void replace_key(struct group_work *work, const Redoubt__Key *theirs,
 
 static bool key_fits(const struct group_work *work, const Redoubt__Key *theirs,
                      const Redoubt__Key *local) {
-    return theirs->group != NULL && theirs->group->id == work->group->id &&
+    return key_is_from_group(theirs, work->group->id) &&
            (local == NULL || (local->is_customers && local->multi_region == NULL));
 }
 
@@ -170,7 +171,7 @@ void group_key_item_release(struct group_work *work, const char *name) {
                             ? state_key(work->txn, account_of(work), item.name)
                             : NULL;
 
-    if (key != NULL && key->group != NULL && key->group->id == work->group->id) {
+    if (key_is_from_group(key, work->group->id)) {
         release_key(work, key);
     }
 }
@@ -181,7 +182,7 @@ static bool is_shared_key(const struct group_work *work, const char *key_id) {
     AUTO(key_release)
     Redoubt__Key *key = key_id != NULL ? state_key(work->txn, account_of(work), key_id) : NULL;
 
-    return key != NULL && key->group != NULL && key->group->id == work->group->id;
+    return key_is_from_group(key, work->group->id);
 }
 
 /* The group's alias replaces a regional one of the same name, but its deletion leaves such an alias
