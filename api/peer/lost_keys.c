@@ -2,6 +2,7 @@
 
 #include "api/peer/key_changes.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "storage/groups/groups.h"
 #include "storage/key_copies.h"
 #include "storage/lives.h"
@@ -18,6 +19,15 @@ static bool has_lost_history(const Redoubt__KeyCopies *stored, const Redoubt__Ke
 static bool may_return(const Redoubt__KeyCopy *copy) {
     return copy->primary != NULL && (copy->state == REDOUBT__KEY_STATE__KEY_ENABLED ||
                                      copy->state == REDOUBT__KEY_STATE__KEY_DISABLED);
+}
+
+/* The region may have withdrawn a right after it last sent its copies. That does no harm if the
+ * related key in this region still gives the same right to the same material. */
+static bool gives_no_more(const Redoubt__KeyCopies *stored, const Redoubt__KeyCopy *copy,
+                          const Redoubt__Key *related) {
+    return related->state == REDOUBT__KEY_STATE__KEY_ENABLED && copy->n_grants == 0 &&
+           texts_are_equal(copy->has_policy ? stored->policies[copy->policy] : NULL,
+                           related->policy);
 }
 
 /* Each key gets a policy of its own in the message. Grants that do not fit are left out, which
@@ -79,6 +89,9 @@ enum errc lost_keys_describe(struct kms_site *site, const Redoubt__KeyCopies *st
         /* A region gets no material of a key that it has never had, whatever its copies claim. */
         if (key != NULL && kms_region_find(key, stored->region) != NULL) {
             bytes += add_copy(&room->lost, &room->copies[ret->n_keys], stored, copy);
+            if (!gives_no_more(stored, copy, key)) {
+                room->copies[ret->n_keys].state = REDOUBT__KEY_STATE__KEY_DISABLED;
+            }
             code =
                 shared_key_describe(site, key, stored->region, &nothing, &ret->keys[ret->n_keys++]);
         }
@@ -131,7 +144,9 @@ static enum errc restore_key(struct job *job, const struct service *service,
     code = code == OK ? (enum errc)proposal->result->code : code;
     proposal_free(proposal);
     if (code == OK) {
-        LOG_WARN("keys.returned", F_STR("region", from), F_STR("key", copy->id));
+        LOG_WARN("keys.returned", F_STR("region", from), F_STR("key", copy->id),
+                 F_STR("state",
+                       copy->state == REDOUBT__KEY_STATE__KEY_ENABLED ? "Enabled" : "Disabled"));
         key_change_report_return(service, copy->account, copy->id);
     }
     /* Several members may return the same key. */

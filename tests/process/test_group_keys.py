@@ -68,7 +68,7 @@ def replace_east(cluster):
     groups.wait_settled(cluster, WEST)
 
 
-def harm(cluster, damage, put_back):
+def harm(cluster, damage, put_back, repair=lambda: None):
     """Lets EAST lose its data, and waits until it has caught up."""
     if damage == "rebuild":
         rebuild(cluster, EAST)
@@ -77,6 +77,7 @@ def harm(cluster, damage, put_back):
         put_back()
     cluster.start(EAST)
     eventually(lambda: groups.run(cluster, EAST, "failover-group", "show", GROUP).returncode == 0, what="the group")
+    repair()
     settle(cluster, EAST)
 
 
@@ -363,7 +364,7 @@ def create_shared_key(cluster):
 def test_a_member_gets_its_lost_multi_region_keys_back(damage):
     with deployment(has_faults=False) as cluster:
         site, put_back = Site(cluster), take_snapshot(cluster, EAST)
-        client, refused, (key, disabled, doomed) = site.kms[EAST], site.user(allow("*")), (create_shared_key(cluster) for _ in range(3))
+        client, refused, (key, disabled, doomed, plain) = site.kms[EAST], site.user(allow("*")), (create_shared_key(cluster) for _ in range(4))
         client.put_key_policy(KeyId=key, PolicyName="default", Policy=site.key_policy([refused]))
         client.create_alias(AliasName="alias/shared", TargetKeyId=key)
         client.create_grant(KeyId=key, GranteePrincipal=refused.arn, RetiringPrincipal=site.root.arn, Operations=["Decrypt"], Name="g")
@@ -375,9 +376,16 @@ def test_a_member_gets_its_lost_multi_region_keys_back(damage):
             answers = (client.describe_key(KeyId="alias/shared"), client.list_grants(KeyId=key), client.list_resource_tags(KeyId=key),
                        client.get_key_policy(KeyId=key, PolicyName="default"))
             return [{name: value for name, value in answer.items() if name != "ResponseMetadata"} for answer in answers]
+
+        def review():
+            """A key that gives rights which its related keys do not give waits for its owner."""
+            eventually(lambda: "NotFoundException" not in {state_in(cluster, EAST, name) for name in (key, disabled, plain)}, what="the keys")
+            states = [state_in(cluster, EAST, name) for name in (key, disabled, doomed, plain)]
+            assert states == ["Disabled", "Disabled", "NotFoundException", "Enabled"]
+            client.enable_key(KeyId=key)
         before = describe()
-        harm(cluster, damage, put_back)
-        assert describe() == before and [state_in(cluster, EAST, name) for name in (disabled, doomed)] == ["Disabled", "NotFoundException"]
+        harm(cluster, damage, put_back, review)
+        assert describe() == before
         assert reads(cluster, "app/keyed") == {"hush"} and refused.outcome("GetSecretValue", SecretId="app/keyed") == DENIED
         time.sleep(15)
         assert describe() == before and EAST in str(site.kms[WEST].describe_key(KeyId=key)["KeyMetadata"]["MultiRegionConfiguration"])
