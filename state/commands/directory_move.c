@@ -4,6 +4,7 @@
 #include "state/commands/apply.h"
 #include "state/commands/directory_inner.h"
 #include "state/commands/identities/identity_group.h"
+#include "state/commands/identities/identity_losses.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 
@@ -93,6 +94,10 @@ void directory_follow_apply(struct txn *txn, const struct apply_context *context
     if (!may_apply(directory, context->region, follow)) {
         refuse_default(result, ERR_OUTDATED);
         return;
+    }
+    if (follow->setting != NULL && follow->move->is_of_group &&
+        strcmp(follow->move->home, context->region) != 0) {
+        identity_losses_note_incarnation(txn, context);
     }
     if (directory->is_grouped) {
         identities_dissolve(txn, context);

@@ -1,4 +1,5 @@
 """The identities are a built-in failover group, and a restart of a member is not a restore (replication/GROUPS.md)."""
+import concurrent.futures
 import contextlib
 import json
 import shutil
@@ -171,7 +172,28 @@ def test_a_home_that_has_lost_data_gets_it_back(damage, options):
         create_user(cluster, EAST, "after")
         expect_users(cluster, {"kept", "after"})
         settle(cluster, EAST)
+        assert "identity_changes_lost" not in findings(cluster, EAST)
         assert {cluster.client(region).get_secret_value(SecretId=NAME)["SecretString"] for region in REGIONS} == {value}
+
+
+@pytest.mark.parametrize("damage", ["rebuild", "before_the_group"])
+def test_status_reports_what_a_home_has_changed_before_it_heard_of_its_group(damage):
+    with deployment(None, has_faults=False) as cluster:
+        iam(cluster, EAST).create_user(UserName="kept")
+        put_back = take_snapshot(cluster, EAST)
+        create_group(cluster, AUTOMATIC)
+        cluster.kill(WEST)
+        cluster.kill(EUROPE)
+        if damage == "rebuild":
+            rebuild(cluster, EAST)
+        else:
+            cluster.kill(EAST)
+            put_back()
+        create_user(cluster.start(EAST), EAST, "alone")
+        cluster.start(WEST, EUROPE)
+        expect_users(cluster, {"kept"})
+        eventually(lambda: "identity_changes_lost" in findings(cluster, EAST), every=1, what="the finding")
+        assert [row["entry"].rpartition("/")[2] for row in groups.command(cluster, EAST, "region", "lost-identities")["changes"]] == ["alone"]
 
 
 def test_a_long_transfer_becomes_visible_at_once():
@@ -382,8 +404,9 @@ def test_a_conflict_that_lacks_no_value_clears_itself():
         repeated = {"SecretId": NAME, "SecretString": "repeated", "ClientRequestToken": "r" * 32}
         cluster.client(EAST).create_secret(Name="app/other", SecretString="first")
         isolate(cluster, EAST)
-        assert status_of(cluster.client(EAST).put_secret_value, **repeated) == 503
-        assert status_of(cluster.client(EAST).put_secret_value, SecretId="app/other", SecretString="never repeated") == 503
+        with concurrent.futures.ThreadPoolExecutor() as pool:  # both arrive before EAST knows that it is cut off
+            writes = (repeated, {"SecretId": "app/other", "SecretString": "never repeated"})
+            assert list(pool.map(lambda members: status_of(cluster.client(EAST).put_secret_value, **members), writes)) == [503, 503]
         cluster.client(WEST, retries=5).put_secret_value(**repeated)
         cluster.spoil({})
         eventually(lambda: conflicts() == {"app/other": 1}, what="only the conflict with a missing value")

@@ -3,6 +3,7 @@
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_replicas.h"
+#include "state/commands/identities/identity_losses.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/state.h"
@@ -44,6 +45,9 @@ void group_return(struct group_work *work) {
     FIELD_SET(work->group, is_returning, true);
     group_raise_log(work);
     group_restart(work, true);
+    if (work_is_of_identities(work)) {
+        identity_losses_note_incarnation(work->txn, work->context);
+    }
 }
 
 /* This region was restored to a time before the secret belonged to the group. The group's primary

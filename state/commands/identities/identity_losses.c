@@ -90,6 +90,34 @@ void identity_losses_end(struct identity_losses *losses, struct txn *txn) {
     texts_free(&losses->deleted, &losses->n_deleted);
 }
 
+/* Every new home creates a key for sessions, which nobody has to repeat. */
+static bool note_own_write(void *arg, uint64_t revision, const char *name) {
+    if (directory_kind_of(name) != DIRECTORY_SESSION_KEY) {
+        add_loss(arg, name, false, false);
+    }
+    return true;
+}
+
+void identity_losses_note_incarnation(struct txn *txn, const struct apply_context *context) {
+    AUTO(directory_release) Redoubt__Directory *head = NULL;
+    struct identity_losses losses;
+
+    CHECK(view_directory(txn_view(txn), &head) == OK);
+    if (head == NULL || head->is_grouped || strcmp(head->home, context->region) != 0 ||
+        context->level < LEVEL_OF_IDENTITY_GROUP) {
+        return;
+    }
+    identity_losses_begin(&losses, txn, context->revisions);
+    CHECK(view_each_directory_change(txn_view(txn), losses.after, false, note_own_write, &losses) ==
+          OK);
+    for (size_t i = 0; i < losses.n_deleted; i++) {
+        if (directory_kind_of(losses.deleted[i]) != DIRECTORY_SESSION_KEY) {
+            add_loss(&losses, losses.deleted[i], true, false);
+        }
+    }
+    identity_losses_end(&losses, txn);
+}
+
 /* Clears the list of lost changes. The command is refused if the list has changed since `seen` was
  * read, so that no loss is cleared unseen. */
 void lost_changes_apply(struct txn *txn, const struct apply_context *context,

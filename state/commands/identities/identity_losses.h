@@ -3,6 +3,7 @@
 #ifndef STATE_COMMANDS_IDENTITIES_IDENTITY_LOSSES_H
 #define STATE_COMMANDS_IDENTITIES_IDENTITY_LOSSES_H
 
+#include "state/commands/command.h"
 #include "storage/groups/groups.h"
 
 struct identity_losses {
@@ -21,5 +22,10 @@ void identity_losses_note_change(struct identity_losses *losses, const char *nam
 /* Notes that an entry arrives which this region does not have. */
 void identity_losses_note_return(struct identity_losses *losses, const char *name);
 void identity_losses_end(struct identity_losses *losses, struct txn *txn);
+
+/* A region that has lost the group of the identities may have acted as their home until it heard of
+ * the group. This function records the changes of its present incarnation as lost, if it is still
+ * the home. */
+void identity_losses_note_incarnation(struct txn *txn, const struct apply_context *context);
 
 #endif
