@@ -221,6 +221,13 @@ enum errc watch_group_scan(struct watch_scan *scan, struct group_position *posit
     return scan->is_unconfirmed || scan->walk.is_lost ? OK : read_log(scan, &watched, position);
 }
 
+bool watch_group_has_lost(const struct watch_scan *scan, struct group_position position) {
+    AUTO(watched_group_fini) struct watched_group watched = {.groups = NULL};
+
+    return watched_group_read(scan, &watched) == OK && watched.group != NULL &&
+           watched.group->id == position.group && rebase(&watched, &position) == REBASE_LOST;
+}
+
 /* --- the next position --- */
 
 /* While names are pending, the watcher has yet to learn what replaces their lost states. It keeps

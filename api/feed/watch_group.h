@@ -13,6 +13,10 @@
  * while this member does not know the position's epoch. */
 MUSTCHECK enum errc watch_group_scan(struct watch_scan *scan, struct group_position *position);
 
+/* Returns true if a failover may have discarded a change up to `position`. This member's own
+ * changes do not show that if the watcher has seen the change in another member. */
+bool watch_group_has_lost(const struct watch_scan *scan, struct group_position position);
+
 /* Finds the position for the next cursor. *position is the watcher's former one, and gets the
  * group 0 unless all watched secrets belong to one group. With `is_reset` the watcher is about to
  * read all its secrets. */

@@ -271,8 +271,10 @@ static enum watch_outcome outcome_of(const struct watch *watch) {
     const struct watch_scan *scan = &watch->scan;
     const struct watch_pass *pass = watch->pass;
     const bool has_other_rights = watch->rights != pass->progress.rights;
+    const bool is_answered = scan->n_found > 0 || pass->must_answer || pass->is_due;
 
-    if (scan->walk.is_lost || (has_other_rights && pass->is_first)) {
+    if (scan->walk.is_lost || (has_other_rights && pass->is_first) ||
+        (pass->progress.is_roaming && is_answered && watch_group_has_lost(scan, watch->in_group))) {
         return WATCH_RESET;
     }
     /* A hidden change may have caused this pass. The reset for new rights therefore waits until the
