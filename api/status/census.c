@@ -251,6 +251,15 @@ static void count_unreplicated(struct round *round, const struct name_place *pla
     }
 }
 
+/* A failover that interrupts an adoption leaves such secrets in the former primary. */
+static bool is_ungrouped(const struct round *round, const struct name_place *place,
+                         const Redoubt__Secret *secret) {
+    const Redoubt__Group *group = groups_find_secret(round->groups, place->account, place->name);
+
+    return group != NULL && !group->is_leaving && secret->account_origin == NULL &&
+           group_role(group, round->groups->region, secret) == GROUP_OUTSIDE;
+}
+
 static void count_key_drift(struct round *round, const struct name_place *place,
                             const Redoubt__Secret *secret) {
     const Redoubt__Group *group = groups_find_secret(round->groups, place->account, place->name);
@@ -274,6 +283,7 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
         result->promoted_elsewhere += secret->successor != NULL;
         result->rotations_failing += run != NULL && run->failures > 0;
         result->copies_failed += copy != NULL && copy->failure != NULL && !copy->detached;
+        result->ungrouped += is_ungrouped(round, place, secret);
         count_unreplicated(round, place, secret);
         if (secret->kms_key_id != NULL && round->code == OK) {
             count_key_drift(round, place, secret);

@@ -93,6 +93,7 @@ static const struct json_member checks_members[] = {
     {"secrets_locked", MEMBER_POSITIVE, AT(locked)},
     {"secrets_partly_locked", MEMBER_POSITIVE, AT(partly_locked)},
     {"secrets_with_differing_keys", MEMBER_POSITIVE, AT(keys_differ)},
+    {"secrets_outside_their_group", MEMBER_POSITIVE, AT(ungrouped)},
     {"locked_names", MEMBER_TEXT, AT(locked_names)},
     {"overdue_known", MEMBER_BOOL, AT(is_overdue_known)},
     {"compares", MEMBER_BOOL, AT(compares)},

@@ -88,8 +88,9 @@ struct overview_checks {
     int64_t counted_ms; /* when the secrets were last scanned; 0 if never */
     uint64_t promoted_elsewhere, rotations_failing, copies_failed;
     uint64_t unreplicated; /* writable secrets that no other region has a copy of */
-    uint64_t locked, partly_locked, keys_differ; /* numbers of secrets; see struct census_result */
-    char locked_names[OVERVIEW_WHY];             /* left empty when reporting to another region */
+    uint64_t locked, partly_locked, keys_differ,
+        ungrouped;                   /* numbers of secrets; see struct census_result */
+    char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;
     bool compares;           /* [peer] compare_interval is not 0 */
     bool copies_identities;  /* this region copies its IAM identities from a home region */

@@ -509,6 +509,17 @@ static void judge_secrets(struct judge *judge) {
             "To have one key, run `redoubt failover-group update GROUP --take-keys`, create a key, "
             "and name it in UpdateSecret.");
     }
+    if (checks->ungrouped > 0) {
+        REPORT(judge, PROBLEM_GROUP_SECRETS_OUTSIDE,
+               "%s the prefix of a failover group, but not the group's protection.",
+               count_text(many, checks->ungrouped, "secret has", "secrets have"));
+        ADVISE(judge,
+               "If a failover has interrupted the creation or widening of the group, run `redoubt "
+               "switchover "
+               "--to %s --group GROUP`, and then `redoubt failover-group update GROUP` with its "
+               "prefix.",
+               own);
+    }
     if (checks->partly_locked > 0) {
         REPORT(judge, PROBLEM_SECRETS_PARTLY_LOCKED,
                "%s a resource policy that denies some actions to everybody.",

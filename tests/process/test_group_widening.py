@@ -4,11 +4,12 @@ import threading
 import pytest
 
 import groups
+import simulator
 from cluster import REGIONS, eventually
 from groups import EAST, EUROPE, GROUP, WEST
 from test_group_automatic import NAME
 from test_group_clients import code_of, lose, update
-from test_group_home import deployment, isolate, settle, take_snapshot
+from test_group_home import deployment, findings, isolate, settle, take_snapshot
 from test_group_keys import create_key, reads
 
 pytestmark = pytest.mark.simulated
@@ -99,3 +100,25 @@ def test_a_failover_does_not_undo_the_wider_prefix():
         groups.failover(cluster, EUROPE)
         assert groups.wait_settled(cluster, EUROPE, without=[EAST])["prefix"] == ""
         assert reads(cluster, "other", (WEST, EUROPE)) == {"adopted"}
+
+
+@pytest.mark.only_simulated
+def test_status_reports_the_secrets_that_a_failover_has_kept_out():
+    with deployment() as cluster:
+        client, names = cluster.client(EAST), [f"other/{number:03}" for number in range(800)]
+        for name in names:
+            client.create_secret(Name=name, SecretString=name)
+        simulator.set_disk(cluster.simulated_host(EAST), 0.3)
+        widening = threading.Thread(target=try_update, args=(cluster, "--whole-account"))
+        widening.start()
+        eventually(lambda: groups.show(cluster, WEST)["prefix"] == "", every=0.05, what="the wider prefix")
+        cluster.kill(EAST)
+        widening.join()
+        simulator.set_disk(cluster.simulated_host(EAST))
+        eventually(lambda: groups.show(cluster, WEST)["primary"] != EAST, every=0.5, what="the failover")
+        settle(cluster.start(EAST), EAST)
+        eventually(lambda: "group_secrets_outside" in findings(cluster, WEST), every=1, what="the notice")
+        groups.switchover(cluster, EAST)
+        try_update(cluster, "--whole-account")
+        eventually(lambda: "group_secrets_outside" not in findings(cluster, WEST), every=1, what="the end of the notice")
+        assert reads(cluster, names[-1]) == {names[-1]}
