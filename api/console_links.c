@@ -47,8 +47,31 @@ void console_links_free(struct console_links *links) {
     wipe_free(links);
 }
 
-enum errc console_links_add(struct console_links *links, const struct buf *grant,
-                            char ret[CONSOLE_LINK_TEXT + 1]) {
+/* The other 160 bits of a link are random. */
+enum { NODE_BYTES = 8, REGION_BYTES = 4 };
+
+static void write_origin(const char *region, uint64_t node, uint8_t *out) {
+    uint8_t digest[DIGEST_SIZE];
+
+    digest_sha256(region, strlen(region), digest);
+    put_be64(out, node);
+    memcpy(out + NODE_BYTES, digest, REGION_BYTES);
+}
+
+bool console_link_is_from(const char *link, const char *region, uint64_t *ret_node) {
+    uint8_t given[NODE_BYTES + REGION_BYTES], wanted[sizeof(given)];
+
+    if (strlen(link) != CONSOLE_LINK_TEXT ||
+        !hex_decode(link, 2 * sizeof(given), given, sizeof(given))) {
+        return false;
+    }
+    *ret_node = get_be64(given);
+    write_origin(region, *ret_node, wanted);
+    return memcmp(given, wanted, sizeof(given)) == 0;
+}
+
+enum errc console_links_add(struct console_links *links, const char *region, uint64_t node,
+                            const struct buf *grant, char ret[CONSOLE_LINK_TEXT + 1]) {
     uint8_t bytes[CONSOLE_LINK_TEXT / 2];
     struct secret copy;
     struct link *oldest = &links->links[0];
@@ -57,6 +80,7 @@ enum errc console_links_add(struct console_links *links, const struct buf *grant
         return ERR_NO_MEMORY;
     }
     world_random(links->world, bytes, sizeof(bytes));
+    write_origin(region, node, bytes);
     hex_encode(bytes, sizeof(bytes), ret);
     wipe(bytes, sizeof(bytes));
     CHECK(pthread_mutex_lock(&links->lock) == 0);

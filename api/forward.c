@@ -1,5 +1,6 @@
 #include "api/forward.h"
 
+#include "api/currency.h"
 #include "api/peer_status.h"
 #include "api/request_state.h"
 #include "api/request_watch.h"
@@ -107,14 +108,14 @@ static bool is_to_primary(const struct request *request) {
     return request->route.kind == ROUTE_PRIMARY;
 }
 
-/* Returns true if this node can see that the call's target has been replaced. */
-static bool is_watched(const struct request *request) {
-    return is_to_leader(request) || is_to_primary(request);
-}
-
-/* A linearizable read can simply be repeated at the new primary. */
+/* A linearizable read can simply be repeated at the new primary. A primary that has been silent
+ * for seconds has no answer on its way. */
 static uint64_t grace_ms(const struct request *request) {
-    return is_to_primary(request) && request->op->class == OP_READ ? 0 : DEPOSED_MS;
+    return is_to_primary(request) &&
+                   (request->op->class == OP_READ || currency_has_cut(request->service->currency) ||
+                    currency_is_silent(request->service->currency, request->route.region))
+               ? 0
+               : DEPOSED_MS;
 }
 
 /* Sends this node's own reply to a read that was forwarded only to store LastAccessedDate. The call
@@ -127,23 +128,28 @@ static void answer_without_the_leader(struct request *request) {
     request->waiter.kind->resume(&request->waiter);
 }
 
-/* Runs periodically during a forwarded call, and cancels it if its target is no longer the leader,
- * or no longer the group's primary. An unsent request then goes to the successor. A request that
- * was sent may have been executed, so it fails with ERR_OUTCOME_UNKNOWN; only a client with a
+static bool is_target_lost(const struct request *request) {
+    return is_to_primary(request) ? request_primary_is_lost(request)
+           : is_to_leader(request)
+               ? node_leader(request->service->node) != request->route.node
+               : currency_is_silent(request->service->currency, request->route.region);
+}
+
+/* Runs periodically during a forwarded call, and cancels it if its target is silent, no longer the
+ * leader, or no longer the group's primary. An unsent request then goes to the successor. A request
+ * that was sent may have been executed, so it fails with ERR_OUTCOME_UNKNOWN; only a client with a
  * ClientRequestToken can retry safely. */
 static void look_again(struct waiter *waiter) {
     struct request *request = CONTAINER_OF(waiter, struct request, waiter);
     uint64_t now_ms = world_mono_ms(request->service->world);
 
     CHECK(request->step == AT_AWAIT_PEER);
-    if (is_to_primary(request) ? !request_primary_is_lost(request)
-                               : node_leader(request->service->node) == request->route.node) {
+    if (!is_target_lost(request)) {
         request->route.deposed_ms = 0;
     } else if (request->route.deposed_ms == 0) {
         request->route.deposed_ms = now_ms;
     }
-    if (!is_watched(request) || (request->route.deposed_ms != 0 &&
-                                 now_ms - request->route.deposed_ms >= grace_ms(request))) {
+    if (request->route.deposed_ms != 0 && now_ms - request->route.deposed_ms >= grace_ms(request)) {
         peer_client_cancel(request->service->peers, request->call); /* this completes the wait */
     } else if (request->answer_by_ms != 0 && now_ms >= request->answer_by_ms + LOOK_MS) {
         answer_without_the_leader(request);
@@ -156,9 +162,12 @@ static void look_again(struct waiter *waiter) {
  * have no idempotency token, so their error asks the client to check before it retries. */
 static enum step_result region_failed(struct request *request, bool is_unsent) {
     if (aws_services[request->wire.service].is_regional) {
-        return request_fail(request, is_unsent || request->op->class == OP_READ
-                                         ? ERR_REGION_UNREACHABLE
-                                         : ERR_OUTCOME_UNKNOWN);
+        const bool had_no_effect = is_unsent || request->op->class == OP_READ;
+
+        /* A region with other identities is no alternative, because its names mean other users. */
+        request->has_lost_region =
+            had_no_effect && service_shares_identities(request->service, request->route.region);
+        return request_fail(request, had_no_effect ? ERR_REGION_UNREACHABLE : ERR_OUTCOME_UNKNOWN);
     }
     if (request->wire.service == AWS_SIGNIN) {
         return request_fail(request, err_set(&request->err, ERR_REGION_UNREACHABLE,
@@ -302,6 +311,10 @@ enum step_result step_forward(struct request *request) {
     if (travels_plain(request)) {
         return forward_plain(request);
     }
+    /* An administrator's command moves to another region only if it has certainly had no effect. */
+    if (request->task != NULL && request->route.kind == ROUTE_REGION && is_target_lost(request)) {
+        return region_failed(request, true);
+    }
     struct peer_call *call = new_call(request);
 
     request->call = call;
@@ -325,7 +338,7 @@ enum step_result step_forward(struct request *request) {
                        : request->is_deactivation                    ? DEACTIVATION_MS
                        : request->route.kind == ROUTE_REGION_OR_HERE ? FALLBACK_MS
                                                                      : REGION_MS;
-    waiter_timer(&request->waiter, is_watched(request) ? LOOK_MS : REGION_MS + LOOK_MS,
+    waiter_timer(&request->waiter, LOOK_MS,
                  look_again); /* replaces the deadline; the call has its own timeout */
     waiter_call(&request->waiter, call);
     return request_wait(request, AT_AWAIT_PEER);

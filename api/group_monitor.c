@@ -1,5 +1,6 @@
 #include "api/group_monitor.h"
 
+#include "api/currency.h"
 #include "base/check.h"
 #include "base/limits.h"
 
@@ -12,7 +13,7 @@ LIST_HEAD(wait_list, majority_wait);
 struct worker_waits {
     struct worker_waits *next;
     struct worker *worker;
-    struct engine *engine;
+    const struct group_monitor *monitor;
     struct wait_list waits;
     atomic_bool has_waits;
     atomic_bool is_posted; /* `task` is in the worker's mailbox */
@@ -21,6 +22,7 @@ struct worker_waits {
 
 struct group_monitor {
     struct engine *engine;
+    struct currency *currency;
     struct worker_waits *_Atomic workers; /* a list that only grows */
     _Atomic uint64_t changes;
     /* The lowest bit is the last result of group_monitor_has_linearizable_reads. The other bits are
@@ -28,11 +30,12 @@ struct group_monitor {
     _Atomic uint64_t cached_reads;
 };
 
-struct group_monitor *group_monitor_new(struct engine *engine) {
+struct group_monitor *group_monitor_new(struct engine *engine, struct currency *currency) {
     struct group_monitor *monitor = calloc(1, sizeof(*monitor));
 
     if (monitor != NULL) {
         monitor->engine = engine;
+        monitor->currency = currency;
         monitor->changes = 1; /* nothing is cached yet */
     }
     return monitor;
@@ -79,20 +82,24 @@ static enum group_ack check_ticket(struct records *records, const Redoubt__Group
     return group_ticket_check(NULL, NULL, ticket, NULL);
 }
 
-static bool is_over(struct records *records, const struct majority_wait *wait) {
+static bool is_over(struct records *records, struct currency *currency,
+                    const struct majority_wait *wait) {
     bool is_waiting = false;
 
     for (struct majority_item *item = wait->items; item != NULL; item = item->next) {
         if (item->ack == GROUP_ACK_WAITING) {
             item->ack = check_ticket(records, item->ticket);
         }
-        is_waiting = is_waiting || item->ack == GROUP_ACK_WAITING;
+        is_waiting =
+            is_waiting ||
+            (item->ack == GROUP_ACK_WAITING &&
+             !currency_is_cut_off(currency, groups_find_id(records->groups, item->ticket->id)));
     }
     return !is_waiting;
 }
 
 static void move_finished(struct worker_waits *waits, struct wait_list *finished) {
-    struct records records = {.view = view_new(waits->engine)};
+    struct records records = {.view = view_new(waits->monitor->engine)};
 
     if (records.view == NULL) {
         return;
@@ -103,7 +110,7 @@ static void move_finished(struct worker_waits *waits, struct wait_list *finished
         struct majority_wait *wait = next;
 
         next = LIST_NEXT(wait, link);
-        if (is_over(&records, wait)) {
+        if (is_over(&records, wait->outlasts_cut ? NULL : waits->monitor->currency, wait)) {
             LIST_REMOVE(wait, link);
             LIST_INSERT_HEAD(finished, wait, link);
         }
@@ -176,7 +183,7 @@ static struct worker_waits *waits_of(struct group_monitor *monitor, struct worke
         return NULL;
     }
     waits->worker = worker;
-    waits->engine = monitor->engine;
+    waits->monitor = monitor;
     waits->task.run = on_wake;
     LIST_INIT(&waits->waits);
     do {

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <sys/queue.h>
 
+struct currency;
 struct group_monitor;
 
 struct majority_item {
@@ -23,9 +24,12 @@ struct majority_item {
 
 struct majority_wait {
     struct majority_item *items; /* borrowed */
-    /* Runs once on the worker's thread, when no item is GROUP_ACK_WAITING or the time is over. */
+    /* Runs once on the worker's thread, when the time is over or no item is GROUP_ACK_WAITING.
+     * An item of a group that is cut off stays GROUP_ACK_WAITING, and is not awaited without
+     * `outlasts_cut`. */
     void (*done_cb)(struct majority_wait *wait);
     void *arg;
+    bool outlasts_cut; /* the wait goes on while a group is cut off */
 
     /* The remaining members belong to the monitor. */
     struct worker_waits *owner;
@@ -33,8 +37,8 @@ struct majority_wait {
     LIST_ENTRY(majority_wait) link;
 };
 
-/* Borrows `engine`. Returns owned, or NULL if memory runs out. */
-struct group_monitor *group_monitor_new(struct engine *engine);
+/* Borrows both arguments. Returns owned, or NULL if memory runs out. */
+struct group_monitor *group_monitor_new(struct engine *engine, struct currency *currency);
 /* The workers must have stopped. Accepts NULL. */
 void group_monitor_free(struct group_monitor *monitor);
 

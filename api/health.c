@@ -1,5 +1,6 @@
 #include "api/health.h"
 
+#include "api/currency.h"
 #include "model/json_text.h"
 
 #include <string.h>
@@ -123,6 +124,25 @@ static void answer_health(struct exchange *exchange, const struct service *servi
     buf_fini(&body);
 }
 
+/* Accepts "current" and "current=VALUE" anywhere in the query, because some balancers need a value.
+ */
+static bool asks_current(const struct http_request *request) {
+    const char *end = request->target + request->target_len;
+    const size_t len = strlen("current");
+
+    for (const char *at = request->target + request->path_len;
+         at != NULL && end - at > (ptrdiff_t)len;
+         at = memchr(at + 1, '&', (size_t)(end - at - 1))) {
+        const char *after = at + 1 + len;
+
+        if (memcmp(at + 1, "current", len) == 0 &&
+            (after == end || *after == '=' || *after == '&')) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Apart, because a status is large and every request of the API passes by. */
 static void answer_probe(struct exchange *exchange, const struct service *service,
                          bool is_detailed) {
@@ -132,13 +152,18 @@ static void answer_probe(struct exchange *exchange, const struct service *servic
     node_status(service->node, &status);
     const char *reason =
         (asks_live ? health_stuck_reason : health_service_reason)(service, &status);
+    const char *word = asks_live ? "stuck\n" : "not ready\n";
 
+    if (reason == NULL && !asks_live && asks_current(exchange_request(exchange))) {
+        reason = currency_reason(service->currency);
+        word = "not current\n";
+    }
     if (health_path_is(exchange_request(exchange), "/health")) {
         answer_health(exchange, service, status.role, reason == NULL);
     } else if (reason == NULL) {
         answer_text(exchange, 200, "ok\n");
     } else {
-        answer_text(exchange, 503, is_detailed ? reason : asks_live ? "stuck\n" : "not ready\n");
+        answer_text(exchange, 503, is_detailed ? reason : word);
     }
 }
 

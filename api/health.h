@@ -5,7 +5,8 @@
  *   GET /readyz   200: the node is ready (health_service_reason); else 503 and why
  *   GET /health   the same as JSON, with region and role
  *
- * HEAD and OPTIONS get the same status without a body. */
+ * With the query "current", the last two also fail while the region is not current
+ * (api/currency.h). HEAD and OPTIONS get the same status without a body. */
 #ifndef API_HEALTH_H
 #define API_HEALTH_H
 

@@ -1,5 +1,6 @@
 #include "api/request.h"
 
+#include "api/currency.h"
 #include "api/forward.h"
 #include "api/health.h"
 #include "api/node_trust.h"
@@ -13,9 +14,11 @@
 #include "api/routing/request_current.h"
 #include "api/routing/request_groups.h"
 #include "api/routing/request_majority.h"
+#include "api/routing/request_member.h"
 #include "api/unserved.h"
 #include "base/log.h"
 #include "base/shifted_world.h"
+#include "net/member_headers.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -98,8 +101,8 @@ static void request_late(struct waiter *waiter) {
  * outage. */
 static bool is_worth_a_warning(const struct request *request) {
     return request->code != OK && request->code != ERR_NOT_LEADER &&
-           !request_missed_primary(request) && !request_is_administration(request) &&
-           errc_http_status(request->code) >= 500 &&
+           request->code != ERR_NOT_CURRENT && !request_missed_primary(request) &&
+           !request_is_administration(request) && errc_http_status(request->code) >= 500 &&
            (request->caller != NULL || errc_http_status(request->code) != 503);
 }
 
@@ -176,6 +179,18 @@ static const char *answering_region(const struct request *request) {
     return request->is_in_group && may_describe_route(request) ? request->service->region : NULL;
 }
 
+static void send_response(const struct request *request, struct exchange *exchange,
+                          struct response *response) {
+    const struct service *service = request->service;
+
+    response->is_behind = request->code == ERR_NOT_CURRENT || !currency_holds(service->currency);
+    response->behind_ms = response->is_behind ? currency_age_ms(service->currency) : 0;
+    if (response->is_behind && response->status >= 500 && request->from == FROM_CLIENT) {
+        exchange_close_after(exchange); /* a balancer then sends the retry to another member */
+    }
+    response_send(exchange, request->from != FROM_CLIENT, service->world, response);
+}
+
 static void send_error(struct request *request, struct exchange *exchange) {
     const char *message;
     enum errc code = request_public_error(request, &message);
@@ -213,24 +228,29 @@ static void send_error(struct request *request, struct exchange *exchange) {
         request->body.len--; /* the closing brace */
         buf_printf(&request->body, ",\"error\":\"%s\"}", admin_error_name(request->code));
     }
+    if (request->has_lost_region && !aws_service_speaks_xml(service) && !request->body.failed) {
+        request->body.len--;
+        buf_printf(&request->body, ",\"" MEMBER_ALTERNATIVE "\":\"%s\"}", request->service->region);
+    }
     if (request->body.failed) {
         response_send_no_memory(exchange);
         return;
     }
     response.body = request->body.data;
     response.body_len = request->body.len;
-    response_send(exchange, request->from != FROM_CLIENT, request->service->world, &response);
+    send_response(request, exchange, &response);
 }
 
 static void send_success(const struct request *request, struct exchange *exchange) {
     const bool is_query = aws_service_speaks_xml(request->wire.service);
     char outcome[GROUP_OUTCOME];
-    const struct response response = {
+    struct response response = {
         .status = request->op->rest.status != 0 ? request->op->rest.status : 200,
         .request_id = request->id,
         .region = answering_region(request),
         .group_outcome = request_group_outcome(request, outcome),
         .consistency = request_consistency_header(request),
+        .position = request->position,
         .is_stale = request->is_stale,
         .applied = request->applied,
         .age_ms = request->age_ms,
@@ -239,7 +259,7 @@ static void send_success(const struct request *request, struct exchange *exchang
         .body = request->body.data,
         .body_len = request->body.len};
 
-    response_send(exchange, request->from != FROM_CLIENT, request->service->world, &response);
+    send_response(request, exchange, &response);
 }
 
 /* Relays another node's response unchanged. */
@@ -282,6 +302,9 @@ static void answer(struct request *request, struct exchange *exchange) {
 enum step_result step_reply(struct request *request) {
     uint64_t us = metric_clock_us() - request->start_us;
 
+    if (request->is_deactivation) {
+        request_doubt_deactivation(request);
+    }
     log_outcome(request, us / 1000);
     if (!request_is_plain(request)) {
         request_count(request, us);

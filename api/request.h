@@ -65,6 +65,7 @@ struct functions;
 struct group_monitor;
 struct backup_manager;
 struct console_links;
+struct currency;
 struct shipper;
 struct sign_in_calls;
 struct telemetry;
@@ -98,6 +99,7 @@ struct service {
     struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct sign_in_calls *sign_ins;      /* NULL: no provider has the code flow */
     struct vitals vitals;
+    struct currency *currency; /* NULL: the region always counts as current */
     struct peer_client *peers;
     struct shipper *shipper;            /* answers the probes of failover groups */
     struct scheduler *scheduler;        /* runs the background jobs; may be NULL */

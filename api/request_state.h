@@ -118,6 +118,7 @@ struct request {
     /* Failover groups; see request_groups.h. */
     const char *signed_region; /* in the arena; NULL unless the signature names another member */
     bool has_asked_member;     /* the request has been forwarded to `signed_region` */
+    bool has_lost_region;      /* the signed region is gone, and has not seen the request */
     bool is_placing;           /* the read barrier that is awaited belongs to PLACE */
     bool is_in_group;          /* the reply names the region that has answered */
     bool has_passed_checks;    /* this region has prepared the write, but is not the primary */
@@ -126,6 +127,7 @@ struct request {
     uint64_t group_id;
     uint64_t group_stamp;        /* the position of that write in the group's change log */
     bool has_automatic_failover; /* the group of the request's secret fails over by itself */
+    const char *position;        /* in the arena, or NULL; see request_member.h */
     enum consistency consistency;
     enum read_reach reach;
     struct dependencies *dependencies; /* in the arena, or NULL; see request_majority.h */
@@ -233,6 +235,9 @@ MUSTCHECK enum errc request_find_home(struct request *request);
 MUSTCHECK enum errc request_depend_on_home(struct request *request);
 /* Returns true for a request of AWS's API that belongs to the home. */
 bool request_changes_identities(const struct request *request);
+/* Turns the success of a deactivation into an error if the client has come through a balancer, and
+ * the other regions have not confirmed the change. Call this after the audit record is written. */
+void request_doubt_deactivation(struct request *request);
 /* Returns true if a failed change of identities has to be routed again, and resets the request. */
 MUSTCHECK bool request_retries_home(struct request *request);
 

@@ -4,6 +4,7 @@
 #include "api/access/authorize.h"
 #include "api/access/group_access.h"
 #include "api/access/used_keys.h"
+#include "api/currency.h"
 #include "api/operations/op_route.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_audit.h"
@@ -15,6 +16,7 @@
 #include "api/routing/request_current.h"
 #include "api/routing/request_groups.h"
 #include "api/routing/request_majority.h"
+#include "api/routing/request_member.h"
 #include "base/metrics.h"
 #include "base/shifted_world.h"
 #include "net/test_controls.h"
@@ -129,6 +131,11 @@ enum step_result step_route(struct request *request) {
         wire->op_name[0] = '\0'; /* the name is arbitrary client input, so it is not logged */
         return request_fail(request, code);
     }
+    if (request_needs_other_member(request)) {
+        return currency_is_settling(request->service->currency)
+                   ? request_pause(request, AT_ROUTE)
+                   : request_fail(request, ERR_NOT_CURRENT);
+    }
     if (request->op->admin.run != NULL && request_task_new(request, VIA_SIGNATURE) != OK) {
         return request_fail(request, ERR_NO_MEMORY);
     }
@@ -216,6 +223,7 @@ static enum errc check_region(struct request *request, const struct sigv4_claim 
         return code;
     }
     code = authenticate_region(&rules, claim, ret_forward, &request->err);
+    request->has_lost_region = code != OK && request_names_former_member(request, claim->region);
     return code != OK && request->origin.is_for_primary ? ERR_NOT_PRIMARY : code;
 }
 
@@ -645,6 +653,9 @@ static enum errc run_in_view(struct request *request, const struct view *view) {
     code = code == OK && request->reach == REACH_REFUSED ? request_refuse_read(request) : code;
     code = code == OK ? request_check_list(request, view) : code;
     code = code == OK ? request->op->read(&request->context, request->in, request->out) : code;
+    if (code == OK && request->is_in_group) {
+        code = request_find_position(request, view);
+    }
     return code == ERR_RESOURCE_NOT_FOUND ? group_access_not_found(&request->context) : code;
 }
 

@@ -4,14 +4,20 @@
 #include "base/format.h"
 #include "base/limits.h"
 #include "base/shifted_world.h"
+#include "net/member_headers.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-enum { HEADERS_MAX = 640 };
+enum { HEADERS_MAX = 768 };
 
 /* Responses carry values and credentials, and a presigned GET is cacheable by default. */
 #define NO_STORE "Cache-Control: no-store\r\n"
+
+static size_t write_age(char *out, size_t size, const char *name, uint64_t ms) {
+    return ms == UINT64_MAX ? format_text(out, size, "%s: unknown\r\n", name)
+                            : format_text(out, size, "%s: %" PRIu64 "\r\n", name, ms);
+}
 
 static void headers_write(char out[HEADERS_MAX], const struct response *response) {
     size_t len =
@@ -29,19 +35,24 @@ static void headers_write(char out[HEADERS_MAX], const struct response *response
         len += format_text(out + len, HEADERS_MAX - len, RESPONSE_GROUP_HEADER ": %s\r\n",
                            response->group_outcome);
     }
+    if (response->is_behind) {
+        len += write_age(out + len, HEADERS_MAX - len, MEMBER_BEHIND_HEADER, response->behind_ms);
+    }
+    if (response->position != NULL) {
+        len += format_text(out + len, HEADERS_MAX - len, MEMBER_POSITION_HEADER ": %s\r\n",
+                           response->position);
+    }
     if (response->is_stale) {
-        len += format_text(out + len, HEADERS_MAX - len,
-                           "x-redoubt-consistency: stale\r\nx-redoubt-applied-index: %" PRIu64
-                           "\r\nx-redoubt-age-ms: ",
-                           response->applied);
-        len += response->age_ms == UINT64_MAX
-                   ? format_text(out + len, HEADERS_MAX - len, "unknown\r\n")
-                   : format_text(out + len, HEADERS_MAX - len, "%" PRIu64 "\r\n", response->age_ms);
+        len +=
+            format_text(out + len, HEADERS_MAX - len,
+                        "x-redoubt-consistency: stale\r\nx-redoubt-applied-index: %" PRIu64 "\r\n",
+                        response->applied);
+        len += write_age(out + len, HEADERS_MAX - len, "x-redoubt-age-ms", response->age_ms);
     } else if (response->consistency != NULL) {
         len += format_text(out + len, HEADERS_MAX - len, "x-redoubt-consistency: %s\r\n",
                            response->consistency);
     }
-    CHECK(len < HEADERS_MAX); /* a UUID, a name of err.def, a region and three numbers */
+    CHECK(len < HEADERS_MAX); /* a UUID, a name of err.def, a region, a position and numbers */
 }
 
 static void http_form(const struct response *response, const char *headers,

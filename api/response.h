@@ -24,6 +24,9 @@ struct response {
     const char *region;        /* x-redoubt-region, or NULL */
     const char *group_outcome; /* RESPONSE_GROUP_HEADER, or NULL */
     const char *consistency;   /* x-redoubt-consistency unless `is_stale`, or NULL */
+    bool is_behind;            /* the region is not current, and may lag by `behind_ms` */
+    uint64_t behind_ms;        /* UINT64_MAX: not known */
+    const char *position;      /* MEMBER_POSITION_HEADER, or NULL */
     bool is_xml;
     bool is_plain_json;  /* instead of XML */
     const uint8_t *body; /* JSON, or XML */

@@ -1,5 +1,6 @@
 #include "api/watch_hub.h"
 
+#include "api/currency.h"
 #include "api/request.h"
 #include "base/metrics.h"
 #include "storage/recent_changes.h"
@@ -57,6 +58,7 @@ struct watch_lane {
     struct worker_task task;
     struct worker_timer *tick;
 
+    bool was_current; /* at the last tick, or when a watcher has arrived since */
     size_t large_bytes;
     uint64_t dispatched; /* the changes up to this log entry have woken their watchers */
     /* Each watcher is in one of these queues. */
@@ -286,7 +288,11 @@ static bool can_serve(const struct service *service) {
  * positions of idle watchers stay within the history. */
 static void on_tick(void *arg) {
     struct watch_lane *lane = arg;
+    const bool is_current = currency_holds(lane->hub->service->currency);
+    /* Watchers are released once, so that they can leave. The last living region keeps them. */
+    const bool has_lapsed = lane->was_current && !is_current;
 
+    lane->was_current = is_current;
     lane->tick = NULL;
     if (!TAILQ_EMPTY(&lane->idle)) {
         dispatch(lane);
@@ -294,7 +300,8 @@ static void on_tick(void *arg) {
     if (lane->n_watchers > 0) {
         lane->tick = worker_timer_start(lane->worker, TICK_MS, on_tick, lane);
     }
-    if (lane->n_watchers > 0 && (lane->tick == NULL || !can_serve(lane->hub->service))) {
+    if (lane->n_watchers > 0 &&
+        (lane->tick == NULL || has_lapsed || !can_serve(lane->hub->service))) {
         ready_all(&lane->idle, true);
     }
 }
@@ -445,6 +452,7 @@ enum errc watch_hub_park(struct watch_hub *hub, struct watcher *watcher,
     lane->shares[watcher->caller % CALLER_BUCKETS].n_watchers++;
     lane->shares[watcher->caller % CALLER_BUCKETS].large_bytes += watcher->charge;
     link_keys(watcher, keys, n_keys);
+    lane->was_current = lane->was_current || currency_holds(hub->service->currency);
     atomic_fetch_add(&lane->n_watchers, 1);
     metric_add(METRIC_FEED_WATCHERS, 1);
     start_waiting(watcher);

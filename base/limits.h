@@ -212,6 +212,9 @@ enum {
     LIMIT_HTTP_HEAD_MS = 10 * 1000,
     LIMIT_HTTP_BODY_MS = 30 * 1000,
     LIMIT_HTTP_IDLE_MS = 120 * 1000,
+    /* A region that is not current keeps a connection this long, which spares most reads in the
+       last living region a handshake. */
+    LIMIT_HTTP_UNFIT_MS = 3000,
     LIMIT_HTTP_WRITE_MS = 30 * 1000,
     /* Under lasting overload, a request that has waited so long for a worker is refused. A shorter
        time would cause more refusals, and their cost would lower the useful throughput. */

@@ -285,11 +285,11 @@ static bool is_refused_before_proxy(const struct calling *calling) {
                ERR_ACCESS_DENIED;
 }
 
-static void take_asked(CURL *easy, const char *name, struct http_answer *answer) {
+static void take_asked(CURL *easy, const char *name, char out[HTTP_ASKED]) {
     struct curl_header *header;
 
     if (name != NULL && curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK) {
-        (void)snprintf(answer->asked, sizeof(answer->asked), "%s", header->value);
+        (void)snprintf(out, HTTP_ASKED, "%s", header->value);
     }
 }
 
@@ -336,7 +336,9 @@ static enum errc perform(CURL *easy, const struct calling *calling, struct err *
 
     if (code == CURLE_OK) {
         (void)curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &calling->answer->status);
-        take_asked(easy, call->asked, calling->answer);
+        for (size_t i = 0; i < HTTP_ASKED_MAX; i++) {
+            take_asked(easy, call->asked[i], calling->answer->asked[i]);
+        }
         return OK;
     }
     if (code == CURLE_COULDNT_CONNECT && calling->is_refused) {
@@ -359,7 +361,7 @@ enum errc http_call(const struct http_call *call, struct http_answer *ret, struc
     CURL *easy;
 
     ret->status = 0;
-    ret->asked[0] = '\0';
+    memset(ret->asked, 0, sizeof(ret->asked));
     if (code != OK) {
         return code;
     }

@@ -14,7 +14,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-enum { HTTP_PATH = 1024 };
+enum { HTTP_PATH = 1024, HTTP_ASKED = 128, HTTP_ASKED_MAX = 2 };
 
 struct http_url {
     bool is_https;
@@ -63,7 +63,7 @@ struct http_call {
      * `networks`, `ca` and `tls` are then ignored. Only for URLs from the configuration. */
     bool is_url_trusted;
     const atomic_bool *is_cancelled;      /* may be NULL */
-    const char *asked;                    /* name of a response header to return; may be NULL */
+    const char *asked[HTTP_ASKED_MAX];    /* names of response headers to return, or NULL */
     struct http_connections *connections; /* NULL: the connection is not kept */
     const struct http_tls *tls;           /* may be NULL */
     const struct proxy *proxy;            /* NULL: the process's proxy for the URL, if it has one */
@@ -71,11 +71,10 @@ struct http_call {
     bool is_long_poll; /* TCP probes notice within half a minute that the server's host is gone */
 };
 
-enum { HTTP_ASKED = 128 };
 struct http_answer {
     long status;
-    char asked[HTTP_ASKED]; /* the requested header's value, truncated, or "" */
-    struct buf body;        /* initialized by the caller; a longer body is cut at its cap */
+    char asked[HTTP_ASKED_MAX][HTTP_ASKED]; /* the requested headers' values, truncated, or "" */
+    struct buf body; /* initialized by the caller; a longer body is cut at its cap */
 };
 
 /* Returns OK for any HTTP status. ERR_ACCESS_DENIED: none of the host's addresses may be called.

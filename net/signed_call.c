@@ -1,14 +1,11 @@
 #include "net/signed_call.h"
 
 #include "base/world.h"
+#include "net/member_headers.h"
 
 #include <stdio.h>
 
 enum { HEADER = 192 };
-
-static const char *lines_token(const struct sigv4_lines *lines) {
-    return lines->token[0] != '\0' ? lines->token : NULL;
-}
 
 enum errc signed_call(const struct signed_call *call, const struct sigv4_signer *signer,
                       struct http_answer *ret, struct err *err) {
@@ -35,15 +32,23 @@ enum errc signed_call(const struct signed_call *call, const struct sigv4_signer 
     if (!sigv4_call_sign(signer, &signing, &lines)) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    const char *const headers[] = {is_form ? "Content-Type: application/x-www-form-urlencoded"
-                                           : "Content-Type: application/x-amz-json-1.1",
-                                   lines.date,
-                                   lines.authorization,
-                                   is_form ? lines_token(&lines) : target,
-                                   is_form ? NULL : lines_token(&lines),
-                                   NULL};
+    const char *const optional[] = {is_form ? NULL : target,
+                                    lines.token[0] != '\0' ? lines.token : NULL,
+                                    call->needs_current ? MEMBER_HEADER ": current" : NULL,
+                                    call->wants_position ? MEMBER_POSITION_HEADER ": ?" : NULL};
+    const char *headers[3 + ARRAY_LEN(optional) + 1] = {
+        is_form ? "Content-Type: application/x-www-form-urlencoded"
+                : "Content-Type: application/x-amz-json-1.1",
+        lines.date, lines.authorization};
+
+    for (size_t i = 0, n = 3; i < ARRAY_LEN(optional); i++) {
+        headers[n] = optional[i];
+        n += optional[i] != NULL ? 1 : 0;
+    }
     const struct http_call http = {.url = call->endpoint,
                                    .headers = headers,
+                                   .asked = {[SIGNED_CALL_BEHIND] = MEMBER_BEHIND_HEADER,
+                                             [SIGNED_CALL_POSITION] = MEMBER_POSITION_HEADER},
                                    .body = call->body,
                                    .len = call->len,
                                    .networks = HTTP_ANY_NETWORK,

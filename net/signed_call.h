@@ -19,7 +19,11 @@ struct signed_call {
     struct http_connections *connections; /* may be NULL */
     bool is_direct;                       /* no proxy is used */
     bool is_long_poll;                    /* see struct http_call */
+    bool needs_current, wants_position;   /* these add the headers of net/member_headers.h */
 };
+
+/* The indexes of two response headers in http_answer.asked. */
+enum { SIGNED_CALL_BEHIND, SIGNED_CALL_POSITION };
 
 /* The results and errors are those of http_call. */
 MUSTCHECK enum errc signed_call(const struct signed_call *call, const struct sigv4_signer *signer,

@@ -601,6 +601,18 @@ int shipper_answer_probe(struct shipper *shipper, const char *from, struct buf *
     return group_detector_answer(shipper->detector, from, out);
 }
 
+void shipper_read_verdict(struct shipper *shipper, struct region_verdict *ret) {
+    const uint64_t copied_ms = directory_follower_current_ms(shipper->follower);
+
+    group_detector_read_verdict(shipper->detector, ret);
+    if (copied_ms != 0) {
+        ret->groups[ret->n_groups++] =
+            (struct group_verdict){.id = CURRENCY_IDENTITY_COPY_ID,
+                                   .until_ms = copied_ms + LIMIT_DIRECTORY_AWAY_MS,
+                                   .fresh_ms = copied_ms};
+    }
+}
+
 void shipper_resume(struct shipper *shipper) {
     atomic_store(&shipper->must_resume, true);
     (void)scheduler_hurry(shipper->options.scheduler, JOB_WATERMARKS);

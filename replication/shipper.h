@@ -17,6 +17,7 @@
 #include "storage/engine/engine.h"
 
 struct held_changes;
+struct region_verdict;
 struct shipper;
 struct test_holds;
 
@@ -66,5 +67,8 @@ struct held_changes *shipper_held_changes(const struct shipper *shipper);
 void shipper_hurry_directory(struct shipper *shipper);
 /* See group_detector_answer in replication/groups/group_detector.h. */
 int shipper_answer_probe(struct shipper *shipper, const char *from, struct buf *out);
+/* Reads how current this region is (replication/groups/group_currency.h). The verdict is empty
+ * unless this node leads. Any thread may call this function. */
+void shipper_read_verdict(struct shipper *shipper, struct region_verdict *ret);
 
 #endif

@@ -124,7 +124,7 @@ static enum errc judge(const struct http_answer *answer, bool is_probe, bool is_
     if (is_probe) {
         return http_judge_probe(answer->status, err);
     }
-    if (answer->asked[0] == '\0' && !(is_emulated && is_silent_failure(answer))) {
+    if (answer->asked[0][0] == '\0' && !(is_emulated && is_silent_failure(answer))) {
         return http_judge_call(answer->status, err);
     }
     read_class(&answer->body, class);
@@ -182,7 +182,7 @@ static enum errc send_request(const struct function *function, const struct func
                                    .networks = function->networks,
                                    .timeout_ms = turn->timeout_ms,
                                    .is_cancelled = turn->call->is_cancelled,
-                                   .asked = "X-Amz-Function-Error"};
+                                   .asked = {"X-Amz-Function-Error"}};
     struct http_answer answer = {.status = 0};
     enum errc code;
 

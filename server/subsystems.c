@@ -1,6 +1,7 @@
 #include "server/subsystems.h"
 
 #include "api/access/used_keys.h"
+#include "api/currency.h"
 #include "api/first_reads.h"
 #include "api/group_monitor.h"
 #include "api/http/http_server.h"
@@ -182,10 +183,11 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     service->policies = policy_cache_new();
     service->first_reads = first_reads_new();
     service->used_keys = used_keys_new();
-    service->group_monitor = group_monitor_new(service->engine);
+    service->currency = currency_new(service->world);
+    service->group_monitor = group_monitor_new(service->engine, service->currency);
     service->watch_hub = watch_hub_new(service);
     if (service->scheduler == NULL || service->signing_cache == NULL || service->policies == NULL ||
-        service->first_reads == NULL || service->used_keys == NULL ||
+        service->first_reads == NULL || service->used_keys == NULL || service->currency == NULL ||
         service->group_monitor == NULL || service->watch_hub == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
@@ -217,6 +219,7 @@ static void free_service(struct parts *parts) {
     administrators_close(service);
     watch_hub_free(service->watch_hub);
     group_monitor_free(service->group_monitor);
+    currency_free(service->currency);
     first_reads_free(service->first_reads);
     used_keys_free(service->used_keys);
     policy_cache_free(service->policies);
@@ -246,6 +249,9 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
           .body_max = LIMIT_HTTP_BODY,
           .connections_max = connections.api,
           .sheds_load = true,
+          .fit_until_ms = currency_deadline(parts->service.currency),
+          .proxy_protocol_from = given(config->proxy_protocol_from),
+          .forwarded_for_from = given(config->forwarded_for_from),
           .handler = parts->service.test != NULL ? test_listener_handle : api_listener_handle,
           .arg = &parts->service}},
         {"[peer] listen: ",

@@ -11,6 +11,7 @@
 
 enum {
     GRANT_MAX = 16 * 1024,
+    REDEEM_MS = 3000,            /* for each hop to the node that has a link */
     EMERGENCY_SECONDS = 60 * 60, /* the longest session that STS gives to a root */
 };
 
@@ -98,7 +99,8 @@ static enum errc create_link(struct task *task) {
     }
     buf_init(&grant, GRANT_MAX);
     write_grant(&grant, &session, service->region, &issued->credentials);
-    code = console_links_add(service->console_links, &grant, link);
+    code = console_links_add(service->console_links, service->region, task_status(task)->id, &grant,
+                             link);
     buf_fini(&grant);
     *(struct out *)task->out = (struct out){link, op_int(task->context->now_ms + CONSOLE_LINK_MS)};
     return code;
@@ -114,27 +116,108 @@ const struct op op_admin_create_console_link = {
     .admin.run = create_link,
 };
 
-static enum errc log_in(struct task *task) {
-    const struct in *in = task->in;
-    struct buf grant;
+static enum errc refuse_link(struct task *task) {
+    return err_set(task->err, ERR_ACCESS_DENIED,
+                   "This link was used already, it is older than five minutes, or its node has "
+                   "restarted. Run `redoubt console` to get another link.");
+}
 
-    buf_init(&grant, GRANT_MAX);
-    if (task->service->console_links == NULL ||
-        !console_links_take(task->service->console_links, in->token, &grant)) {
-        buf_fini(&grant);
-        return err_set(task->err, ERR_ACCESS_DENIED,
-                       "This link was used already, or it is older than five minutes. Run `redoubt "
-                       "console` to get another link.");
+/* Answers the browser, or the node that has asked on its behalf. */
+static enum errc deliver(struct task *task, char *grant) {
+    char *end = strchr(grant, '\n');
+
+    if (end == NULL) {
+        return refuse_link(task);
     }
-    char *identity = task_keep_text(task, &grant);
-    if (identity == NULL) {
-        return ERR_NO_MEMORY;
+    if (task->context->op != &op_admin_console_login) {
+        json_text_behind(task->body, "{\"grant\":", grant, strlen(grant));
+        buf_append_str(task->body, "}");
+        return OK;
     }
-    char *end = strchr(identity, '\n');
     *end = '\0';
-    task->record.identity = identity;
+    task->record.identity = grant;
     buf_append_str(task->body, end + 1);
     return OK;
+}
+
+static enum errc take_redeemed(struct task *task) {
+    const struct peer_call *call = task->call;
+    char *grant = arena_alloc(task->arena, GRANT_MAX);
+
+    if (grant == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (call->code == OK && call->status == 200 &&
+        admin_text_read(&call->response, "grant", grant, GRANT_MAX)) {
+        return deliver(task, grant);
+    }
+    if (call->code == OK &&
+        admin_error_read(call->status, &call->response, task->err) == ERR_ACCESS_DENIED) {
+        return refuse_link(task);
+    }
+    return err_set(task->err, ERR_UNAVAILABLE,
+                   "The node of %s that created this link does not answer. Try again, or run "
+                   "`redoubt console` to get another link.",
+                   call->region);
+}
+
+static enum errc redeem_at(struct task *task, const char *region, uint64_t node) {
+    const struct task_call spec = {.region = region,
+                                   .node = node,
+                                   .op = &op_admin_redeem_console_link,
+                                   .in = task->in,
+                                   .timeout_ms = region != NULL ? 2 * REDEEM_MS : REDEEM_MS};
+
+    return task_call(task, &spec, take_redeemed);
+}
+
+/* Only the node that has the browser's connection asks another region. The credentials work only
+ * in regions that share the identities. */
+static enum errc redeem_abroad(struct task *task, const char *link) {
+    const struct service *service = task->service;
+    char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1];
+    uint64_t node = 0;
+
+    while (task->context->op == &op_admin_console_login && service->regions != NULL) {
+        memcpy(after, region, sizeof(after));
+        peer_regions_next(service->regions, after, region);
+        if (region[0] == '\0') {
+            break;
+        }
+        if (service_shares_identities(service, region) &&
+            console_link_is_from(link, region, &node)) {
+            return redeem_at(task, region, 0);
+        }
+    }
+    return err_set(task->err, ERR_ACCESS_DENIED,
+                   "This link is incomplete, or it is from a region that does not share its "
+                   "identities with %s. "
+                   "Run `redoubt console` to get another link.",
+                   service->region);
+}
+
+static enum errc log_in(struct task *task) {
+    const struct service *service = task->service;
+    const struct node_status *status = task_status(task);
+    const char *link = ((const struct in *)task->in)->token;
+    struct buf grant;
+    uint64_t node = 0;
+
+    if (!console_link_is_from(link, service->region, &node)) {
+        return redeem_abroad(task, link);
+    }
+    if (node != status->id && task->via != VIA_NODE && node_status_member(status, node) != NULL) {
+        return redeem_at(task, NULL, node);
+    }
+    buf_init(&grant, GRANT_MAX);
+    if (service->console_links == NULL ||
+        !console_links_take(service->console_links, link, &grant)) {
+        buf_fini(&grant);
+        return refuse_link(task);
+    }
+    char *text = task_keep_text(task, &grant);
+
+    return text != NULL ? deliver(task, text) : ERR_NO_MEMORY;
 }
 
 static enum errc keep_quiet(struct task *task) {
@@ -145,6 +228,17 @@ static enum errc keep_quiet(struct task *task) {
 const struct op op_admin_console_login = {
     ADMIN_OP(WRITE, "ConsoleLogin", "POST /console/session", VIA_PEER),
     .summary = "Exchange a link for temporary credentials",
+    .in = &login_shape,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.needs_audit_sink = true,
+    .admin.check = keep_quiet,
+    .admin.run = log_in,
+};
+
+const struct op op_admin_redeem_console_link = {
+    ADMIN_OP(WRITE, "RedeemConsoleLink", "POST /v1/console/redeem", FOR_PEERS),
+    .summary = "Hand a link's credentials to the node at which a browser has presented the link",
     .in = &login_shape,
     .admin.site = RUNS_HERE,
     .admin.skips_barrier = true,

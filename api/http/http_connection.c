@@ -128,6 +128,7 @@ void connection_close(struct connection *connection) {
         return;
     }
     connection_move(connection, CONNECTION_CLOSED);
+    http_socket_end_output(&connection->socket);
     if (connection->exchange != NULL) {
         exchange_lose_connection(connection->exchange);
         connection->exchange = NULL;
@@ -162,6 +163,38 @@ void connection_close_if_idle(struct connection *connection) {
     }
 }
 
+static bool is_unfit(const struct listener *listener) {
+    const _Atomic uint64_t *fit_until_ms = listener->options.fit_until_ms;
+    const uint64_t until_ms = fit_until_ms != NULL ? atomic_load(fit_until_ms) : UINT64_MAX;
+
+    return until_ms != UINT64_MAX && (uint64_t)now_ms() >= until_ms;
+}
+
+bool connection_should_move(const struct connection *connection) {
+    return is_unfit(connection->listener) &&
+           now_ms() - connection->opened_ms >= LIMIT_HTTP_UNFIT_MS;
+}
+
+/* A connection in use ends after an answer instead, which cannot race with the next request. */
+void connection_close_unfit(struct worker *worker) {
+    bool has_unfit = false;
+
+    for (size_t i = 0; i < worker->server->n_listeners; i++) {
+        has_unfit = has_unfit || is_unfit(worker->server->listeners[i]);
+    }
+    for (struct connection *next = has_unfit ? LIST_FIRST(&worker->open) : NULL; next != NULL;) {
+        struct connection *connection = next;
+        const int64_t idle_since_ms =
+            connection->deadline_ms - connection->listener->options.timeouts.idle_ms;
+
+        next = LIST_NEXT(connection, link);
+        if (connection->phase == PHASE_IDLE && is_unfit(connection->listener) &&
+            now_ms() - idle_since_ms >= LIMIT_HTTP_UNFIT_MS) {
+            connection_close_if_idle(connection);
+        }
+    }
+}
+
 /* --- writing --- */
 
 /* If output is unsent, schedules connection_on_writable. Returns false if libevent fails. */
@@ -191,6 +224,7 @@ static void connection_linger(struct connection *connection) {
     if (connection->listener->options.tls == NULL) {
         (void)shutdown(connection->socket.fd, SHUT_WR);
     }
+    http_socket_end_output(&connection->socket);
     connection_drop_input(connection);
 }
 
@@ -278,6 +312,29 @@ static void connection_shed(struct connection *connection) {
     exchange_reply_unavailable(connection->exchange, 503, "This node is overloaded. Try again.");
 }
 
+/* Returns false if the request has been refused. The balancer's own address must not stand in for
+ * a client's, because a policy may trust the balancer's network. */
+static bool connection_find_client(struct connection *connection) {
+    static const char refusal[] = "The balancer's entry in X-Forwarded-For is not an IP address.\n";
+    struct exchange *exchange = connection->exchange;
+    bool is_encrypted = exchange_is_encrypted(exchange);
+    char remote[REMOTE_TEXT];
+
+    memcpy(remote, connection->remote, sizeof(remote));
+    if (proxied_read_forwarded(exchange_request(exchange),
+                               connection->listener->options.forwarded_for_from, remote,
+                               &is_encrypted)) {
+        exchange_set_client(exchange, remote, is_encrypted);
+        return true;
+    }
+    metric_add_at(METRIC_HTTP_BAD, connection->listener->options.label, 1);
+    exchange_reply(exchange, &(struct http_response){.status = 400,
+                                                     .content_type = "text/plain",
+                                                     .body = (const uint8_t *)refusal,
+                                                     .body_len = strlen(refusal)});
+    return false;
+}
+
 static void connection_dispatch(struct connection *connection) {
     const struct listener_options *options = &connection->listener->options;
 
@@ -290,7 +347,7 @@ static void connection_dispatch(struct connection *connection) {
     connection_move(connection, CONNECTION_BUSY);
     if (connection->is_overdue) {
         connection_shed(connection);
-    } else {
+    } else if (!connection->is_from_balancer || connection_find_client(connection)) {
         connection->worker->admission.n_begun++;
         options->handler(connection->exchange, options->arg);
     }
@@ -500,12 +557,48 @@ void connection_greet(struct connection *connection) {
     connection_received(connection, code, &err);
 }
 
+/* Returns true once the header has been consumed. The protocol forbids guessing whether there is a
+ * header, because a client could otherwise send one through a balancer that adds none. */
+static bool connection_read_proxy_header(struct connection *connection, enum errc code) {
+    struct http_socket *socket = &connection->socket;
+    struct worker *worker = connection->worker;
+    const size_t len = http_socket_unread(socket);
+    size_t used = 0;
+    const enum proxy_header header = proxied_read_header(len > 0 ? http_socket_input(socket) : NULL,
+                                                         len, &used, connection->remote);
+
+    if (header == PROXY_HEADER_READ) {
+        http_socket_consume(socket, used);
+        connection->awaits_proxy_header = false;
+        connection->has_proxy_header = true;
+        connection->is_from_balancer =
+            proxied_is_listed(connection->listener->options.forwarded_for_from, connection->remote);
+        return true;
+    }
+    if (header == PROXY_HEADER_INVALID) {
+        metric_add_at(METRIC_HTTP_BAD, connection->listener->options.label, 1);
+    }
+    if (header == PROXY_HEADER_INVALID && now_ms() / 1000 != worker->warned_s) {
+        worker->warned_s = now_ms() / 1000;
+        LOG_WARN("http.no_proxy_header", F_STR("remote", connection->remote),
+                 F_STR("detail", "[api] proxy_protocol_from lists this address, but the connection "
+                                 "does not begin with a valid header of the PROXY protocol"));
+    }
+    if (header == PROXY_HEADER_INVALID || code != OK) {
+        connection_close(connection);
+    }
+    return false;
+}
+
 static void connection_on_readable(evutil_socket_t fd, short what, void *arg) {
     struct connection *connection = arg;
     struct http_socket *socket = &connection->socket;
     struct err err;
     const enum errc code = http_socket_receive(socket, &err);
 
+    if (connection->awaits_proxy_header && !connection_read_proxy_header(connection, code)) {
+        return;
+    }
     if (code != OK || !socket->awaits_hello || http_socket_unread(socket) == 0) {
         connection_received(connection, code, &err);
     } else {
@@ -621,7 +714,12 @@ void connection_open(struct worker *worker, size_t listener_index, int fd,
     connection->listener = listener;
     connection->listener_index = listener_index;
     connection->armed_ms = DEADLINE_NONE;
+    connection->opened_ms = now_ms();
     remote_text(fd, remote, connection->remote);
+    connection->awaits_proxy_header =
+        proxied_is_listed(listener->options.proxy_protocol_from, connection->remote);
+    connection->is_from_balancer =
+        proxied_is_listed(listener->options.forwarded_for_from, connection->remote);
     CHECK(evtimer_assign(&connection->timer, worker->base, connection_on_timer, connection) == 0);
     LIST_INSERT_HEAD(&worker->open, connection, link);
     worker->n_connections[listener_index]++;

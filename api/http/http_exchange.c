@@ -22,7 +22,7 @@ struct exchange {
     char peer_region[LIMIT_REGION_NAME + 1];
     uint64_t peer_node;
     bool is_encrypted;
-    bool is_anonymous;
+    bool is_last; /* the connection ends after the answer */
     void (*on_ending)(void *arg);
     void *on_ending_arg;
 };
@@ -45,7 +45,7 @@ struct exchange *exchange_new(struct connection *connection) {
     memcpy(exchange->peer_region, connection->peer_region, sizeof(exchange->peer_region));
     exchange->peer_node = connection->peer_node;
     exchange->is_encrypted = connection->listener->options.tls != NULL;
-    exchange->is_anonymous = connection->is_anonymous;
+    exchange->is_last = connection->is_anonymous;
     exchange->on_ending = NULL;
     LIST_INSERT_HEAD(&exchange->worker->exchanges, exchange, link);
     return exchange;
@@ -138,6 +138,12 @@ bool exchange_is_encrypted(const struct exchange *exchange) {
     return exchange->is_encrypted;
 }
 
+bool exchange_is_balanced(const struct exchange *exchange) {
+    const struct connection *connection = exchange->connection;
+
+    return connection != NULL && (connection->has_proxy_header || connection->is_from_balancer);
+}
+
 void exchange_set_client(struct exchange *exchange, const char *remote, bool is_encrypted) {
     CHECK(strlen(remote) < sizeof(exchange->remote));
     memcpy(exchange->remote, remote, strlen(remote) + 1);
@@ -158,8 +164,14 @@ static enum connection_next next_after(const struct exchange *exchange, bool clo
     if (!exchange->request.keep_alive) {
         return NEXT_CLOSE;
     }
-    return close || exchange->worker->draining || exchange->is_anonymous ? NEXT_LINGER
-                                                                         : NEXT_REQUEST;
+    return close || exchange->worker->draining || exchange->is_last ||
+                   (exchange->connection != NULL && connection_should_move(exchange->connection))
+               ? NEXT_LINGER
+               : NEXT_REQUEST;
+}
+
+void exchange_close_after(struct exchange *exchange) {
+    exchange->is_last = true;
 }
 
 /* Sends the worker's head and a body, and gives up both holds. */

@@ -6,6 +6,7 @@
 #ifndef API_HTTP_HTTP_INTERNAL_H
 #define API_HTTP_HTTP_INTERNAL_H
 
+#include "api/http/http_proxied.h"
 #include "api/http/http_server.h"
 #include "api/http/http_socket.h"
 #include "base/ticker.h"
@@ -23,7 +24,6 @@
 
 enum {
     LISTENERS_MAX = 8,
-    REMOTE_TEXT = INET6_ADDRSTRLEN + 8, /* [address]:port */
     DEADLINE_NONE = -1,
 };
 
@@ -161,11 +161,15 @@ struct connection {
     enum connection_state state;
     enum reading_phase phase;
     enum connection_next next;
-    bool in_body;     /* the head of the request that is being read is complete */
-    bool running;     /* connection_run is on the stack */
-    bool is_overdue;  /* the request that is being read has waited too long */
-    bool half_closed; /* the client will send no more */
-    bool is_watched;  /* the event `readable` is pending */
+    bool in_body;             /* the head of the request that is being read is complete */
+    bool running;             /* connection_run is on the stack */
+    bool is_overdue;          /* the request that is being read has waited too long */
+    bool half_closed;         /* the client will send no more */
+    bool is_watched;          /* the event `readable` is pending */
+    bool awaits_proxy_header; /* the input begins with a header of the PROXY protocol */
+    bool has_proxy_header;    /* the connection began with such a header */
+    bool is_from_balancer;    /* X-Forwarded-For names the client */
+    int64_t opened_ms;        /* on the monotonic clock */
     char remote[REMOTE_TEXT];
     char peer_region[LIMIT_REGION_NAME + 1];
     uint64_t peer_node;
@@ -237,6 +241,10 @@ void connection_greet(struct connection *connection);
 void connection_turn_away(struct connection *connection);
 /* Close unless a request is being read, handled or answered. */
 void connection_close_if_idle(struct connection *connection);
+/* Returns true if the connection should end, so that a balancer can choose another node for it. */
+bool connection_should_move(const struct connection *connection);
+/* Closes the idle connections of the listeners that are not fit. */
+void connection_close_unfit(struct worker *worker);
 /* Of a closed one. */
 void connection_free(struct connection *connection);
 /* Answer and go on; `pieces` are head and body, copied as far as needed. */

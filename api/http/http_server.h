@@ -14,6 +14,8 @@
 #include "base/mailbox.h"
 #include "crypto/tls/tls.h"
 
+#include <stdatomic.h>
+
 struct http_server;
 struct worker;
 struct exchange;
@@ -46,6 +48,11 @@ struct listener_options {
        requests. Under lasting overload, a request that has waited for `queue_ms` gets a 503,
        without its handler. */
     bool sheds_load;
+    /* If set, this is the monotonic time until which the node is a good choice for clients. After
+       that time, the listener keeps no connection for longer than a few seconds. */
+    const _Atomic uint64_t *fit_until_ms;
+    /* These are the networks of trusted balancers (http_proxied.h). Each is borrowed, or NULL. */
+    const char *proxy_protocol_from, *forwarded_for_from;
     exchange_handler_fn *handler;
     void *arg;
     struct http_timeouts timeouts;
@@ -91,6 +98,8 @@ uint64_t exchange_peer_node(const struct exchange *exchange);
 const char *exchange_remote(const struct exchange *exchange);
 /* The same address without its port, "" of a local socket. Appends nothing that does not fit. */
 void exchange_client(const struct exchange *exchange, char *out, size_t size);
+/* Returns true if the request has come through a balancer that the listener trusts. */
+bool exchange_is_balanced(const struct exchange *exchange);
 /* It came over TLS. */
 bool exchange_is_encrypted(const struct exchange *exchange);
 /* The client is still there. False too when it has closed its sending side only, which is how a
@@ -120,6 +129,8 @@ void exchange_reply_raw(struct exchange *exchange, const uint8_t *data, size_t l
 /* Answers with the error ServiceUnavailable in the request's protocol, so that SDKs retry.
  * `message` is a short literal that needs no escaping. */
 void exchange_reply_unavailable(struct exchange *exchange, int status, const char *message);
+/* Makes the answer that follows close the connection. */
+void exchange_close_after(struct exchange *exchange);
 /* Ends the exchange without an answer, and resets the client's connection. */
 void exchange_abort(struct exchange *exchange);
 

@@ -105,6 +105,13 @@ bool http_socket_send(struct http_socket *socket, struct iovec pieces[2]) {
                                : send_plain(socket, pieces);
 }
 
+void http_socket_end_output(struct http_socket *socket) {
+    if (socket->tls != NULL && !http_socket_has_output(socket) && tls_stream_close(socket->tls) &&
+        tls_stream_send(socket->tls, &socket->output) == OK) {
+        (void)!http_socket_flush(socket);
+    }
+}
+
 /* --- input --- */
 
 void http_socket_consume(struct http_socket *socket, size_t len) {
@@ -173,11 +180,14 @@ enum errc http_socket_receive(struct http_socket *socket, struct err *err) {
 enum errc http_socket_greet(struct http_socket *socket, struct tls_context *context,
                             struct err *err) {
     AUTO(buf_fini) struct buf hello = socket->input;
+    const size_t used = socket->input_used;
 
     CHECK(socket->awaits_hello);
     buf_init(&socket->input, BUFFER_MAX);
+    socket->input_used = 0;
     if (socket->tls == NULL) {
         socket->tls = tls_stream_accept(context);
     }
-    return socket->tls != NULL ? decrypt(socket, hello.data, hello.len, err) : ERR_NO_MEMORY;
+    return socket->tls != NULL ? decrypt(socket, hello.data + used, hello.len - used, err)
+                               : ERR_NO_MEMORY;
 }

@@ -45,6 +45,9 @@ void http_socket_consume(struct http_socket *socket, size_t len);
 MUSTCHECK bool http_socket_send(struct http_socket *socket, struct iovec pieces[2]);
 MUSTCHECK bool http_socket_flush(struct http_socket *socket);
 
+/* Sends TLS's close_notify once, unless a response is cut short. The call does not wait. */
+void http_socket_end_output(struct http_socket *socket);
+
 static inline bool http_socket_has_output(const struct http_socket *socket) {
     return socket->output.len > 0;
 }

@@ -394,6 +394,7 @@ static void worker_on_beat(evutil_socket_t fd, short what, void *arg) {
 
     atomic_store(&worker->beat_ms, world_mono_ms(world_system()));
     CHECK(evtimer_add(&worker->beat_event, &after) == 0);
+    connection_close_unfit(worker);
 }
 
 uint64_t http_server_stalled_ms(const struct http_server *server) {

@@ -17,6 +17,7 @@
 #include "api/peer_status.h"
 #include "api/request_state.h"
 #include "api/response.h"
+#include "api/status/currency_check.h"
 #include "api/status/link_probes.h"
 #include "api/status/overview_checks.h"
 #include "api/status/vitals.h"
@@ -122,6 +123,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/identities/secrets", PEER_TRUSTED, .op = &op_admin_find_account_secrets},
     {"POST", "/v1/machines/invite", PEER_TRUSTED, .op = &op_admin_invite_machine},
     {"POST", "/v1/machines/revoke", PEER_TRUSTED, .op = &op_admin_revoke_machine},
+    {"POST", "/v1/console/redeem", PEER_TRUSTED, .op = &op_admin_redeem_console_link},
     {"POST", "/v1/endpoints", PEER_TRUSTED, .op = &op_admin_list_endpoints},
     {"POST", "/v1/regions/introduce", PEER_TRUSTED, .op = &op_admin_introduce_region},
     {"POST", "/v1/groups/list", PEER_TRUSTED, .op = &op_admin_list_failover_groups},
@@ -135,6 +137,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/groups/value", PEER_TRUSTED, .op = &op_admin_restore_group_value},
     {"POST", ACCESS_DAYS_PATH, PEER_TRUSTED, .op = &op_admin_store_access_days},
     {"POST", GROUP_PROBE_PATH, PEER_TRUSTED, .handle = probe_handle},
+    {"POST", CURRENCY_PATH, PEER_NODES, .handle = currency_handle},
     {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
     {"POST", KEY_EXCHANGE_PATH, PEER_TRUSTED, .op = &op_admin_exchange_keys},
     {"POST", KEY_QUESTIONS_PATH, PEER_TRUSTED, .op = &op_admin_check_key_access},

@@ -17,7 +17,7 @@ static void send_status(struct exchange *exchange, int status, const struct buf 
     if (status == 200) {
         response_send_raw(exchange, body->data, body->len);
     } else if (status == 403) {
-        response_send_text(exchange, 403, "the regions share no automatic failover group");
+        response_send_text(exchange, 403, "the regions share no failover group");
     } else {
         response_send_text(exchange, 503, "the region has no leader that can serve");
     }

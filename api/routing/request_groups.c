@@ -2,10 +2,12 @@
 
 #include "api/access/authenticate.h"
 #include "api/access/signer.h"
+#include "api/currency.h"
 #include "api/response.h"
 #include "api/routing/request_coverage.h"
 #include "api/routing/request_current.h"
 #include "api/routing/request_majority.h"
+#include "api/routing/request_member.h"
 #include "base/bytes.h"
 #include "base/log.h"
 
@@ -113,6 +115,7 @@ static enum step_result not_covered(struct request *request) {
     if (request->origin.is_for_primary) {
         return request_fail(request, ERR_NOT_PRIMARY);
     }
+    request->has_lost_region = request_names_former_member(request, request->signed_region);
     return request_fail(request,
                         request->has_asked_member || request->from == FROM_NODE
                             ? ERR_REGION_UNREACHABLE
@@ -231,6 +234,9 @@ enum step_result request_await_primary(struct request *request) {
 
 enum step_result request_leave_region(struct request *request, const Redoubt__Group *group,
                                       enum group_role role) {
+    if (role != GROUP_OUTSIDE && currency_is_cut_off(request->service->currency, group)) {
+        return request_fail(request, request_refuse_cut_off(request));
+    }
     if (role == GROUP_FOLLOWER && !request->origin.is_for_primary) {
         request->group_id = group->id;
         return request_forward(request, route_to_region(ROUTE_PRIMARY, group->promised->region));
@@ -256,7 +262,9 @@ bool request_is_written_here(struct request *request, enum step_result *ret) {
 
     request->dependencies = NULL;
     if (code == OK && lookup.role == GROUP_PRIMARY) {
-        code = request_depend_on(request, lookup.group, request->secret_name);
+        code = currency_is_cut_off(request->service->currency, lookup.group)
+                   ? request_refuse_cut_off(request)
+                   : request_depend_on(request, lookup.group, request->secret_name);
     }
     const bool needs_group = request->signed_region != NULL || request->origin.is_for_primary;
     const bool is_here = code == OK && (lookup.role == GROUP_PRIMARY ||
@@ -291,8 +299,9 @@ bool request_primary_is_lost(const struct request *request) {
     const Redoubt__GroupPeer *former = is_replaced ? group_peer(log, request->route.region) : NULL;
 
     view_free(view);
-    return is_replaced &&
-           (former == NULL || group_epoch_compare(former->promised, group->promised) < 0);
+    return is_replaced
+               ? former == NULL || group_epoch_compare(former->promised, group->promised) < 0
+               : currency_is_cut_off(request->service->currency, group);
 }
 
 /* --- the primary's answer --- */
@@ -380,8 +389,11 @@ static enum copy_state copy_state_of(const struct request *request) {
 /* The primary has committed the write, so the client gets its success even if the copy is late. */
 enum step_result step_await_copy(struct request *request) {
     const enum copy_state state = copy_state_of(request);
+    /* An automatic group repeats a lost page at once, so a member that is behind waits in vain. */
+    const bool is_hopeless = request->has_automatic_failover &&
+                             currency_is_behind(request->service->currency, request->group_id);
 
-    if (state == COPY_AWAITED && mono_ms(request) < request->copy_until_ms) {
+    if (state == COPY_AWAITED && mono_ms(request) < request->copy_until_ms && !is_hopeless) {
         waiter_stop_timer(&request->waiter); /* copy_until_ms bounds the wait instead */
         waiter_pause(&request->waiter, COPY_POLL_MS);
         return request_wait(request, AT_AWAIT_COPY);

@@ -36,7 +36,8 @@ enum step_result request_leave_region(struct request *request, const Redoubt__Gr
 /* Tries a write or a linearizable read again after a pause. It must have had no effect. */
 enum step_result request_await_primary(struct request *request);
 /* Returns true if another member has replaced the primary that the request is forwarded to, and the
- * former primary has not reported that it knows of the change. */
+ * former primary has not reported that it knows of the change. Also returns true if this region is
+ * cut off from the primary. */
 bool request_primary_is_lost(const struct request *request);
 /* Handles the outcome of the call to the primary. */
 enum step_result request_primary_answered(struct request *request);

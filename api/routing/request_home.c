@@ -1,14 +1,18 @@
 /* Routes a change of identities to their home region. While the home moves, the node that has the
  * client's connection repeats the routing, as it does during an election. If the home is away, a
  * deactivation of an access key runs in this region instead. */
+#include "api/currency.h"
 #include "api/iam/iam_shapes.h"
 #include "api/identity_home.h"
 #include "api/request_state.h"
 #include "api/routing/request_majority.h"
+#include "base/metrics.h"
 #include "storage/groups/group_role.h"
 #include "storage/groups/groups.h"
 
 #include <string.h>
+
+enum { BALANCER_NOTICES_MS = 2000 }; /* a balancer needs a few health checks */
 
 static bool is_signed_for_this_region(const struct request *request) {
     struct sigv4_request view;
@@ -50,6 +54,21 @@ static bool asks_deactivation(struct request *request) {
     return code == OK && strcmp(in.status, "Inactive") == 0;
 }
 
+static bool is_cut_off_from_home(const struct request *request) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    struct currency *currency = request->service->currency;
+    struct view *view = currency_has_cut(currency) ? view_new(request->service->engine) : NULL;
+
+    if (view == NULL) {
+        return false;
+    }
+    const bool is_cut_off = view_identity_group(view, &groups) == OK && groups != NULL &&
+                            currency_is_cut_off(currency, groups->items[0]);
+
+    view_free(view);
+    return is_cut_off;
+}
+
 enum errc request_find_home(struct request *request) {
     struct identity_home home;
     const enum errc code = identity_home_find(request->service, &home);
@@ -57,6 +76,15 @@ enum errc request_find_home(struct request *request) {
     request->route = route_here();
     if (code != OK || request->skips_home) {
         return code;
+    }
+    if (request->task == NULL && is_cut_off_from_home(request) && !asks_deactivation(request)) {
+        return err_set(&request->err, ERR_UNAVAILABLE,
+                       "Identities are managed in the home region %s, and %s cannot reach %s. "
+                       "Nothing was changed. Try again, or call another region.",
+                       home.region[0] != '\0' ? home.region : request->service->region,
+                       request->service->region,
+                       home.region[0] != '\0' ? "that region or a majority"
+                                              : "a majority of the regions");
     }
     if (home.region[0] == '\0' && !home.is_moving) {
         request->is_deactivation = home.is_grouped && asks_deactivation(request);
@@ -165,4 +193,23 @@ bool request_retries_home(struct request *request) {
     }
     waiter_stop_timer(&request->waiter); /* home_until_ms bounds the attempts instead */
     return true;
+}
+
+/* The key still works in the members that the balancer prefers, and the client's retry reaches one
+ * of them. A balancer that still calls a region long after it has ceased to be current has no
+ * other. */
+void request_doubt_deactivation(struct request *request) {
+    const bool is_done =
+        request->code == OK && (request->call == NULL || relayed(request, "HTTP/1.1 200 ") != NULL);
+    const bool is_local = request->skips_home ||
+                          metric_clock_us() - request->start_us >= (uint64_t)DEACTIVATION_MS * 1000;
+
+    if (is_done && is_local && exchange_is_balanced(request->waiter.exchange) &&
+        currency_lapse_ms(request->service->currency) < BALANCER_NOTICES_MS + DEACTIVATION_MS) {
+        request->code = err_set(&request->err, ERR_OUTCOME_UNKNOWN,
+                                "The access key is inactive in %s, but the other regions have not "
+                                "confirmed that. Try again.",
+                                request->service->region);
+        exchange_close_after(request->waiter.exchange);
+    }
 }

@@ -333,7 +333,10 @@ enum step_result request_confirm(struct request *request, enum errc code) {
     return request_next(request, AT_CONFIRM);
 }
 
+/* An administrator often acts right after a repair, before the probes have noticed it. The length
+ * of a deactivation's wait tells request_doubt_deactivation its outcome. */
 static enum step_result await_tickets(struct request *request) {
+    request->dependencies->wait.outlasts_cut = request->task != NULL || request->is_deactivation;
     waiter_majority(&request->waiter, &request->dependencies->wait,
                     request->is_deactivation ? DEACTIVATION_MS : MAJORITY_WAIT_MS);
     return request_wait(request, AT_AWAIT_MAJORITY);

@@ -22,7 +22,7 @@ struct route {
     enum route_kind kind;
     char region[SIGV4_SCOPE_MAX + 1]; /* "" unless the route leaves this region */
     uint64_t node;                    /* 0 except for ROUTE_NODE */
-    uint64_t deposed_ms; /* when this node saw the leader or the primary lose its role, or 0 */
+    uint64_t deposed_ms; /* when this node saw the target fall silent or lose its role, or 0 */
     /* This member does not accept the caller's credentials, and asks the signing region in case
      * that region has newer identities. The position is that of this member's identities. */
     struct directory_position refused_at;

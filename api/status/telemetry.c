@@ -1,5 +1,6 @@
 #include "api/status/telemetry.h"
 
+#include "api/currency.h"
 #include "api/health.h"
 #include "api/request_metrics.h"
 #include "api/response.h"
@@ -213,6 +214,7 @@ static void collect(void *arg) {
     (void)node_id_text(status.id, text);
     metrics_label(METRIC_BY_NODE, 0, text);
     collect_node(&status, keyring_is_sealed(telemetry->service->keyring));
+    metric_set(METRIC_NODE_CURRENT, status.ready && currency_holds(telemetry->service->currency));
     collect_leader(telemetry->service, &status);
     collect_groups(telemetry, &status);
     collect_install(telemetry->installer);

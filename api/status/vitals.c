@@ -2,6 +2,7 @@
 
 #include "api/health.h"
 #include "api/response.h"
+#include "api/status/currency_check.h"
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/shifted_world.h"
@@ -45,7 +46,8 @@ struct vitals_checker {
     struct service *service;
     const struct http_server *http;
     struct ticker ticker;
-    pthread_mutex_t lock; /* protects `witnesses` */
+    struct currency_checker *currency; /* owned */
+    pthread_mutex_t lock;              /* protects `witnesses` */
     struct witness witnesses[WITNESSES_MAX];
     uint64_t leader, leader_ms; /* the leader, and since when it has been known */
     uint64_t doubt_ms;          /* since when this node's clock has been outvoted, or 0 */
@@ -241,18 +243,23 @@ static uint64_t turn(void *arg) {
                                   "not ready until its clock is corrected"));
     }
     node_set_unfit(service->node, is_outvoted);
+    currency_checker_turn(checker->currency, status.ready);
     return TURN_MS;
 }
 
 struct vitals_checker *vitals_start(struct service *service, const struct http_server *http) {
     struct vitals_checker *checker = calloc(1, sizeof(*checker));
+    struct currency_checker *currency = checker != NULL ? currency_checker_new(service) : NULL;
 
-    if (checker != NULL) {
-        checker->service = service;
-        checker->http = http;
-        CHECK(pthread_mutex_init(&checker->lock, NULL) == 0);
-        ticker_start(&checker->ticker, "vitals", 0, turn, checker);
+    if (currency == NULL) {
+        free(checker);
+        return NULL;
     }
+    checker->service = service;
+    checker->http = http;
+    checker->currency = currency;
+    CHECK(pthread_mutex_init(&checker->lock, NULL) == 0);
+    ticker_start(&checker->ticker, "vitals", 0, turn, checker);
     return checker;
 }
 
@@ -265,6 +272,7 @@ void vitals_stop(struct vitals_checker *checker) {
 
 void vitals_free(struct vitals_checker *checker) {
     if (checker != NULL) {
+        currency_checker_free(checker->currency);
         CHECK(pthread_mutex_destroy(&checker->lock) == 0);
         free(checker);
     }

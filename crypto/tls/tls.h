@@ -98,6 +98,8 @@ MUSTCHECK enum errc tls_stream_read(struct tls_stream *stream, uint8_t *out, siz
 /* Encrypts all `len` bytes. Returns ERR_CRYPTO if the stream is broken or is in a handshake. */
 MUSTCHECK enum errc tls_stream_write(struct tls_stream *stream, const uint8_t *data, size_t len,
                                      struct err *err);
+/* Queues the alert close_notify. Returns false if the stream is broken, or was closed before. */
+bool tls_stream_close(struct tls_stream *stream);
 /* Ciphertext for the socket, appended to `out` (an empty one gets the stream's memory for its own).
  * ERR_NO_MEMORY, also when it does not fit: the stream is broken. */
 MUSTCHECK enum errc tls_stream_send(struct tls_stream *stream, struct buf *out);

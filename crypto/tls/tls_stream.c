@@ -237,6 +237,16 @@ enum errc tls_stream_write(struct tls_stream *stream, const uint8_t *data, size_
                                          : ERR_CRYPTO;
 }
 
+bool tls_stream_close(struct tls_stream *stream) {
+    /* After a fatal error, OpenSSL reports a session as being in a handshake. */
+    const bool is_closed = tls_stream_is_established(stream) &&
+                           (SSL_get_shutdown(stream->ssl) & SSL_SENT_SHUTDOWN) == 0 &&
+                           SSL_shutdown(stream->ssl) >= 0;
+
+    ERR_clear_error();
+    return is_closed;
+}
+
 enum errc tls_stream_send(struct tls_stream *stream, struct buf *out) {
     struct buf own = stream->out;
 

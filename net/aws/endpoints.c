@@ -4,6 +4,7 @@
 #include "base/world.h"
 #include "model/json_text.h"
 #include "model/secret_id.h"
+#include "net/aws/endpoint_scouts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -119,36 +120,76 @@ static uint64_t least(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
 
-static enum errc run_round(struct trying *trying, unsigned round, struct err *err) {
-    const struct endpoints_policy *policy = trying->policy;
+static unsigned timeout_ms(const struct trying *trying, unsigned round) {
+    const uint64_t first_ms =
+        trying->policy->attempt_ms != 0 ? trying->policy->attempt_ms : ENDPOINTS_ATTEMPT_MS;
+
+    return (unsigned)least(first_ms << least(round, DOUBLINGS_MAX), time_left_ms(trying));
+}
+
+static enum errc try_one(struct trying *trying, const struct endpoint_attempt *attempt,
+                         struct err *err) {
+    const size_t at = (size_t)(attempt->endpoint - trying->endpoints->all);
+    enum errc code;
+
+    err->message[0] = '\0';
+    if (attempt->report != NULL && attempt->report->code != OK) {
+        code = err_set(err, attempt->report->code, "%s", attempt->report->err.message);
+    } else {
+        code = trying->attempt(trying->arg, attempt, err);
+    }
+    trying->endpoints->has_answered = code != ERR_UNAVAILABLE;
+    if (code != ERR_UNAVAILABLE) {
+        trying->endpoints->current = at;
+    } else if (err->message[0] != '\0') {
+        (void)snprintf(trying->reasons[at], REASON, "%.*s", REASON - 1, err->message);
+    }
+    return code;
+}
+
+/* `scouts` may be NULL. An endpoint that has answered the last call needs no probe. */
+static enum errc run_pass(struct trying *trying, struct scouts *scouts, unsigned round,
+                          unsigned pass, struct err *err) {
     struct endpoints *endpoints = trying->endpoints;
-    const size_t n = endpoints->n, n_steps = n * (policy->n_passes != 0 ? policy->n_passes : 1);
-    const uint64_t first_ms = policy->attempt_ms != 0 ? policy->attempt_ms : ENDPOINTS_ATTEMPT_MS;
+    bool is_tried[ENDPOINTS_MAX] = {false};
+    enum errc code = ERR_UNAVAILABLE;
 
-    for (size_t step = 0; step < n_steps; step++) {
-        const size_t at = (endpoints->current + step) % n;
-        const struct endpoint_attempt attempt = {
-            .endpoint = &endpoints->all[at],
-            .timeout_ms =
-                (unsigned)least(first_ms << least(round, DOUBLINGS_MAX), time_left_ms(trying)),
-            .round = round,
-            .pass = (unsigned)(step / n)};
-        enum errc code;
+    for (size_t step = 0; code == ERR_UNAVAILABLE && step < endpoints->n; step++) {
+        size_t at = (endpoints->current + step) % endpoints->n;
+        struct endpoint_attempt attempt = {.round = round, .pass = pass};
 
-        if (attempt.timeout_ms == 0) {
+        if (scouts != NULL && !endpoints->has_answered) {
+            attempt.report = scouts_next(scouts, is_tried, &at);
+        }
+        attempt.endpoint = &endpoints->all[at];
+        attempt.timeout_ms = timeout_ms(trying, round);
+        if (attempt.timeout_ms == 0 && (attempt.report == NULL || attempt.report->code == OK)) {
             break;
         }
-        err->message[0] = '\0';
-        code = trying->attempt(trying->arg, &attempt, err);
-        if (code != ERR_UNAVAILABLE) {
-            endpoints->current = at;
-            return code;
-        }
-        if (err->message[0] != '\0') {
-            (void)snprintf(trying->reasons[at], REASON, "%.*s", REASON - 1, err->message);
-        }
+        is_tried[at] = true;
+        code = try_one(trying, &attempt, err);
     }
-    return ERR_UNAVAILABLE;
+    return code;
+}
+
+static enum errc run_round(struct trying *trying, unsigned round, struct err *err) {
+    const struct endpoints_policy *policy = trying->policy;
+    struct http_call how =
+        policy->probes != NULL ? *policy->probes : (struct http_call){.ca = NULL};
+    const unsigned probe_ms = timeout_ms(trying, round);
+    enum errc code = ERR_UNAVAILABLE;
+
+    how.is_cancelled = policy->is_cancelled;
+    struct scouts *scouts = policy->probes != NULL && trying->endpoints->n > 1 && probe_ms > 0
+                                ? scouts_new(trying->endpoints, &how, probe_ms)
+                                : NULL;
+
+    for (unsigned pass = 0; code == ERR_UNAVAILABLE && (pass == 0 || pass < policy->n_passes);
+         pass++) {
+        code = run_pass(trying, scouts, round, pass, err);
+    }
+    scouts_free(scouts);
+    return code;
 }
 
 /* Half of the pause is random, so that many clients do not return at the same time. */
@@ -241,4 +282,13 @@ enum errc endpoint_probe(struct endpoint *endpoint, const struct http_call *how,
     *ret_is_ready = code == OK && answer.status < 500;
     buf_fini(&answer.body);
     return code;
+}
+
+enum errc endpoint_check(const struct endpoint_attempt *attempt, const struct http_call *how,
+                         bool *ret_is_ready, struct err *err) {
+    if (attempt->report == NULL) {
+        return endpoint_probe(attempt->endpoint, how, ret_is_ready, err);
+    }
+    *ret_is_ready = attempt->report->is_ready;
+    return OK;
 }

@@ -28,18 +28,27 @@ struct endpoint {
 struct endpoints {
     struct endpoint all[ENDPOINTS_MAX];
     size_t n;
-    size_t current; /* the endpoint that answered last, which is tried first */
+    size_t current;    /* the endpoint that answered last, which is tried first */
+    bool has_answered; /* `current` has answered the last call */
 };
 
 /* Appends the entries of `text`, which commas or white space separate. Repeated URLs are dropped.
  * Returns ERR_INVALID_PARAMETER for an invalid entry, an empty list or too many entries. */
 MUSTCHECK enum errc endpoints_add(struct endpoints *endpoints, const char *text, struct err *err);
 
+/* The outcome of endpoint_probe. */
+struct endpoint_report {
+    enum errc code;
+    bool is_ready;
+    struct err err;
+};
+
 struct endpoint_attempt {
     struct endpoint *endpoint;
-    unsigned timeout_ms; /* the time that this attempt may take */
-    unsigned round;      /* counts from 0 */
-    unsigned pass;       /* counts from 0 in each round */
+    const struct endpoint_report *report; /* an answered probe of this round, or NULL */
+    unsigned timeout_ms;                  /* the time that this attempt may take */
+    unsigned round;                       /* counts from 0 */
+    unsigned pass;                        /* counts from 0 in each round */
 };
 
 /* Makes one attempt. ERR_UNAVAILABLE moves on to the next endpoint, and any other result is final.
@@ -55,6 +64,9 @@ struct endpoints_policy {
     unsigned attempt_ms; /* in the first round; doubles in each. 0: ENDPOINTS_ATTEMPT_MS */
     unsigned n_passes;   /* how often a round goes through the list. 0: once */
     const atomic_bool *is_cancelled; /* may be NULL */
+    /* If this is set, the endpoints are probed in parallel, with its CA file and TLS settings, and
+     * are tried in the order in which they answer. Short-lived threads make the probes. */
+    const struct http_call *probes;
 };
 
 /* Calls `attempt` for one endpoint after another, in rounds with a growing pause between them.
@@ -68,5 +80,9 @@ MUSTCHECK enum errc endpoints_try(struct endpoints *endpoints,
  * response. A server that has no such path counts as ready. */
 MUSTCHECK enum errc endpoint_probe(struct endpoint *endpoint, const struct http_call *how,
                                    bool *ret_is_ready, struct err *err);
+/* Returns the attempt's report if it has one, and otherwise calls endpoint_probe. */
+MUSTCHECK enum errc endpoint_check(const struct endpoint_attempt *attempt,
+                                   const struct http_call *how, bool *ret_is_ready,
+                                   struct err *err);
 
 #endif

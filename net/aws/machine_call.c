@@ -109,7 +109,8 @@ static enum errc attempt_post(void *arg, const struct endpoint_attempt *attempt,
 enum errc machine_post(const struct machine_route *route, const char *path, json_t *body,
                        json_t **ret, struct err *err) {
     struct posting posting = {.route = route, .path = path, .response = ret};
-    const struct endpoints_policy policy = {.is_cancelled = route->is_cancelled};
+    const struct http_call probes = {.ca = route->ca, .tls = route->tls};
+    const struct endpoints_policy policy = {.is_cancelled = route->is_cancelled, .probes = &probes};
     const struct endpoint_attempt once = {.endpoint =
                                               &route->endpoints->all[route->endpoints->current],
                                           .timeout_ms = route->once_ms};

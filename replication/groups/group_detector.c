@@ -29,6 +29,7 @@ enum {
 struct watched_group {
     uint64_t id;
     struct group_watch watch;
+    struct currency_watch currency;
     uint64_t order_at_ms; /* no candidacy is proposed before this time */
     /* The latest takeover that this node has reported. Its region is the own one, or NULL if there
      * is no such takeover. */
@@ -43,6 +44,7 @@ struct bulletin {
     Redoubt__Groups *groups; /* owned; the opinions borrow from it */
     Redoubt__GroupOpinion opinions[ALL_GROUPS_MAX];
     size_t n_opinions;
+    struct region_verdict verdict;
 };
 
 struct group_detector {
@@ -166,6 +168,13 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
     Redoubt__GroupOpinion *opinion = &bulletin->opinions[bulletin->n_opinions++];
     const bool is_due = group_health_evaluate(&watched->watch, scene, opinion);
 
+    bulletin->verdict.groups[bulletin->verdict.n_groups++] =
+        group_currency_evaluate(&watched->currency, scene, opinion);
+    if (!config->is_automatic) {
+        opinion->is_missing = false;
+        watched->watch = (struct group_watch){0};
+        return;
+    }
     FIELD_SET(opinion, election_ms, detector->options->election_timeout_ms);
     for (size_t i = 0; watched->watch.suspicion != SUSPICION_NONE && i < scene->n_witnesses; i++) {
         group_probes_hurry(&detector->probes, scene->witnesses[i].region,
@@ -224,7 +233,7 @@ static enum errc visit_group(struct group_detector *detector, const struct view 
         audit_takeovers(detector, watched, &scene);
     }
     detector->has_work = detector->has_work || log->n_unaudited > 0;
-    if (group->config->is_automatic && !group->is_leaving) {
+    if (!group->is_leaving) {
         watch_group(detector, watched, &scene, bulletin);
         detector->has_work = true;
     } else {
@@ -265,7 +274,6 @@ static bool can_serve(const struct group_detector *detector) {
 
     node_status(detector->leader, &status);
     return status.ready && status.stalled_ms < SYNC_MS && !status.is_disk_full &&
-           status.level >= LEVEL_OF_MAJORITIES &&
            region_auditor_is_working(&detector->options->auditor);
 }
 
@@ -286,6 +294,7 @@ static void run_round(struct group_detector *detector) {
     /* The driver logs a state that cannot be read. */
     bulletin.is_able = bulletin.is_able && code == OK;
     detector->has_work = detector->has_work || code != OK;
+    group_probes_list_silent(&detector->probes, detector->round_ms, &bulletin.verdict);
     publish(detector, &bulletin);
     group_probes_send(&detector->probes, detector->round_ms);
 }
@@ -294,6 +303,7 @@ static void restart_observation(struct group_detector *detector, uint64_t now_ms
     group_probes_restart(&detector->probes, now_ms);
     for (size_t i = 0; i < detector->n_groups; i++) {
         detector->groups[i].watch = (struct group_watch){0};
+        detector->groups[i].currency = (struct currency_watch){0};
     }
 }
 
@@ -354,6 +364,17 @@ int group_detector_answer(struct group_detector *detector, const char *from, str
 
     CHECK(pthread_mutex_unlock(&detector->lock) == 0);
     return status;
+}
+
+void group_detector_read_verdict(struct group_detector *detector, struct region_verdict *ret) {
+    const uint64_t now_ms = world_mono_ms(detector->options->world);
+
+    CHECK(pthread_mutex_lock(&detector->lock) == 0);
+    *ret = detector->bulletin.verdict;
+    if (now_ms > detector->bulletin.made_ms + STALL_MS) {
+        ret->n_groups = ret->n_silent = 0;
+    }
+    CHECK(pthread_mutex_unlock(&detector->lock) == 0);
 }
 
 void group_detector_free(struct group_detector *detector) {

@@ -1,5 +1,5 @@
-/* The failure detector of automatic failover groups (GROUPS.md, "Automatic failover"). It also
- * audits the takeovers of all groups.
+/* The failure detector of automatic failover groups (GROUPS.md, "Automatic failover"). For all
+ * groups, it also decides whether this region is current, and audits the takeovers.
  *
  * The detector runs in the shipper's tick, acts only on the leader, and keeps its observations in
  * memory. It only proposes candidacies, so a wrong suspicion cannot lose a write. */
@@ -7,6 +7,7 @@
 #define REPLICATION_GROUPS_GROUP_DETECTOR_H
 
 #include "base/buf.h"
+#include "replication/groups/group_currency.h"
 #include "replication/shipper.h"
 
 #define GROUP_PROBE_PATH "/v1/groups/probe"
@@ -26,8 +27,10 @@ unsigned group_detector_tick(struct group_detector *detector, struct node *leade
                              bool has_changed);
 
 /* Answers a probe of the region `from`, and returns the HTTP status. With 200, `out` has a
- * GroupOpinions. 403 means that the two regions share no automatic group, and 503 that this node is
+ * GroupOpinions. 403 means that the two regions share no group, and 503 that this node is
  * not a leader that can serve. May be called from any thread. */
 int group_detector_answer(struct group_detector *detector, const char *from, struct buf *out);
+/* The verdict is empty unless this node leads. May be called from any thread. */
+void group_detector_read_verdict(struct group_detector *detector, struct region_verdict *ret);
 
 #endif

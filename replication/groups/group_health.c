@@ -39,8 +39,8 @@ static enum group_suspicion suspect_contact(const struct contact *contact, uint6
                                                                               : SUSPICION_NONE;
 }
 
-static const struct group_witness *find_witness(const struct group_scene *scene,
-                                                const char *region) {
+const struct group_witness *group_find_witness(const struct group_scene *scene,
+                                               const char *region) {
     for (size_t i = 0; i < scene->n_witnesses; i++) {
         if (strcmp(scene->witnesses[i].region, region) == 0) {
             return &scene->witnesses[i];
@@ -60,8 +60,7 @@ static const Redoubt__GroupOpinion *current_opinion(const struct group_scene *sc
                : NULL;
 }
 
-/* The term is left out, because an election in the primary's region must not prolong its grace. */
-static uint64_t reign_digest(const Redoubt__GroupEpoch *epoch) {
+uint64_t group_reign_digest(const Redoubt__GroupEpoch *epoch) {
     const uint64_t numbers[] = {epoch->number, (uint64_t)epoch->began_ms, epoch->round,
                                 epoch->life};
 
@@ -110,7 +109,8 @@ static bool is_fenced(const struct group_scene *scene) {
 
 static enum group_suspicion suspect_handover(const struct group_watch *watch,
                                              const struct group_scene *scene) {
-    const struct group_witness *target = find_witness(scene, scene->group->handover->epoch->region);
+    const struct group_witness *target =
+        group_find_witness(scene, scene->group->handover->epoch->region);
     const bool is_lost = target == NULL || suspect_contact(&target->contact, watch->unfenced_ms,
                                                            scene->now_ms) != SUSPICION_NONE;
 
@@ -183,7 +183,7 @@ static bool has_wrong_clock(const struct group_scene *scene, const Redoubt__Grou
 
 static enum group_suspicion suspect_other(struct group_watch *watch,
                                           const struct group_scene *scene) {
-    const struct group_witness *witness = find_witness(scene, scene->group->promised->region);
+    const struct group_witness *witness = group_find_witness(scene, scene->group->promised->region);
 
     /* A region that was removed from the group can be a candidate. It gets no probes. */
     if (witness == NULL) {
@@ -307,7 +307,7 @@ static enum group_suspicion observe(struct group_watch *watch, const struct grou
 bool group_health_evaluate(struct group_watch *watch, const struct group_scene *scene,
                            Redoubt__GroupOpinion *ret) {
     const Redoubt__Group *group = scene->group;
-    const uint64_t reign = reign_digest(group->promised);
+    const uint64_t reign = group_reign_digest(group->promised);
     const uint64_t now_ms = scene->now_ms;
 
     if (!watch->has_begun || watch->reign != reign) {

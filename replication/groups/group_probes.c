@@ -118,6 +118,19 @@ void group_probes_hurry(struct group_probes *probes, const char *region, uint64_
     }
 }
 
+void group_probes_list_silent(const struct group_probes *probes, uint64_t now_ms,
+                              struct region_verdict *verdict) {
+    for (size_t i = 0; i < probes->n_regions; i++) {
+        const struct probed_region *to = probes->regions[i];
+        const bool refuses =
+            to->contact.is_refusing && now_ms - to->contact.last_refused_ms < HEALTH_SILENT_MS;
+
+        if (to->is_used && !refuses && now_ms - to->contact.answered_ms >= HEALTH_SILENT_MS) {
+            memcpy(verdict->silent[verdict->n_silent++], to->region, sizeof(to->region));
+        }
+    }
+}
+
 static bool awaits_vote(const struct probed_region *to, uint64_t now_ms) {
     return to->suspected_ms != 0 && now_ms - to->suspected_ms < HURRY_MS;
 }

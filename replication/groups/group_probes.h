@@ -1,9 +1,9 @@
-/* Probes the regions that share an automatic failover group with this one, and keeps the latest
+/* Probes the regions that share a failover group with this one, and keeps the latest
  * response of each. Everything runs on the peer client's thread. All times are monotonic. */
 #ifndef REPLICATION_GROUPS_GROUP_PROBES_H
 #define REPLICATION_GROUPS_GROUP_PROBES_H
 
-#include "replication/groups/group_health.h"
+#include "replication/groups/group_currency.h"
 #include "replication/shipper.h"
 
 struct probed_region;
@@ -26,6 +26,9 @@ struct group_witness group_probes_witness(struct group_probes *probes, uint64_t 
                                           const char *region, uint64_t now_ms);
 /* Asks the region often for a while, because a suspicion that began at `since_ms` needs votes. */
 void group_probes_hurry(struct group_probes *probes, const char *region, uint64_t since_ms);
+/* Adds the included regions whose probes time out to the verdict. */
+void group_probes_list_silent(const struct group_probes *probes, uint64_t now_ms,
+                              struct region_verdict *verdict);
 /* Sends the probes that are due, and forgets the regions that were not included since the last
  * call. */
 void group_probes_send(struct group_probes *probes, uint64_t now_ms);

@@ -48,7 +48,7 @@ struct directory_follower {
     struct proposal *proposal;         /* owned, except while the state is PROPOSED */
     struct mailbox *recorded;          /* receives the completed proposal */
     uint64_t away_since_ms;            /* since when the home is unreachable; 0: it is reachable */
-    uint64_t current_ms;               /* when the copy was last up to date; 0: never */
+    _Atomic uint64_t current_ms;       /* when the copy was last up to date; 0: never */
     uint64_t followed_ms; /* last redirect to another home; rate-limits redirect loops */
     char watched[LIMIT_REGION_NAME + 1]; /* the peer last checked for a rival home, or "" */
     bool has_watched;                    /* all peers have been checked at least once */
@@ -677,6 +677,10 @@ uint64_t directory_follower_tick(struct directory_follower *follower, struct nod
     const uint64_t own_ms = tick(follower, node);
 
     return news_ms < own_ms ? news_ms : own_ms;
+}
+
+uint64_t directory_follower_current_ms(const struct directory_follower *follower) {
+    return follower->current_ms;
 }
 
 /* ---- Construction ---- */

@@ -35,6 +35,8 @@ struct directory_follower *directory_follower_new(const struct directory_followe
 void directory_follower_free(struct directory_follower *follower);
 /* Ends the current pause in the next tick. Any thread may call this function. */
 void directory_follower_hurry(struct directory_follower *follower);
+/* Returns the monotonic time at which the copy was last up to date, or 0. Any thread. */
+uint64_t directory_follower_current_ms(const struct directory_follower *follower);
 /* Does what is due. `node` NULL: this node does not lead. Returns in how many milliseconds it wants
  * to run again; UINT64_MAX: whenever. */
 uint64_t directory_follower_tick(struct directory_follower *follower, struct node *node);

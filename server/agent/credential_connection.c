@@ -53,6 +53,8 @@ static enum errc fetch(struct credential_responder *responder, const char *name,
     struct secret_reference reference;
     enum errc code = credential_resolve(&responder->options->aliases, name, &reference, err);
 
+    /* The agent keeps no values, so a unit could not start if only an older version is left. */
+    reference.may_go_back = true;
     options.is_cancelled = &responder->is_cancelled;
     drop_outdated_client(responder);
     if (code == OK && responder->client == NULL) {

@@ -1,12 +1,15 @@
 #include "server/app/app_client.h"
 
+#include "base/print.h"
 #include "base/world.h"
 #include "model/json_guard.h"
 #include "model/secret_id.h"
 #include "net/aws/aws_credentials.h"
 #include "net/aws/aws_refusal.h"
+#include "net/member_headers.h"
 #include "net/signed_call.h"
 #include "server/app/app_settings.h"
+#include "server/app/secret_order.h"
 #include "server/command/members.h"
 
 #include <stdio.h>
@@ -18,6 +21,11 @@ enum {
      * client's region again, so that they do not stay with a replica that is cut off. */
     FALLBACK_MS = 60 * 1000,
     ONCE_MS = 25 * 1000, /* longer than a node lets a write wait for a new primary */
+    /* A single endpoint may be a balancer, which has another member for each new connection. */
+    BALANCER_ROUNDS = 3,
+    LENIENT_MS = 10 * 1000, /* after no current member was found, no call looks for one this long */
+    NOTICE_MS = 60 * 1000,  /* a notice about members that are not current is not repeated sooner */
+    BROKEN_ALIKE_MS = 1000,
     REGION = LIMIT_REGION_NAME + 1,
 };
 
@@ -33,6 +41,11 @@ struct app_client {
     char signed_region[REGION]; /* the last request was signed for it */
     bool is_fallback;
     bool has_named_region; /* the last request named its region, for example by an ARN */
+    bool is_behind;        /* the last response came from a region that is not current */
+    uint64_t broken_ms;    /* how long the last long poll that broke off had waited */
+    uint64_t idle_limit_ms;
+    uint64_t lenient_end_ms;
+    uint64_t next_notice_ms[2]; /* indexed by `is_behind` */
 };
 
 static const char *unless_empty(const char *text) {
@@ -97,6 +110,8 @@ struct app_origin app_client_origin(const struct app_client *client) {
     return (struct app_origin){.url = endpoints->all[endpoints->current].url,
                                .region = client->signed_region,
                                .is_fallback = client->is_fallback,
+                               .is_behind = client->is_behind,
+                               .idle_limit_ms = client->idle_limit_ms,
                                .is_region_guessed =
                                    client->is_region_guessed && !client->has_named_region};
 }
@@ -124,7 +139,8 @@ static enum errc probe(struct app_client *client, const struct endpoint_attempt 
                        const struct http_call *how, bool must_be_ready, struct err *err) {
     const bool has_choice = attempt->round == 0 && client->settings.endpoints.n > 1;
     bool is_ready = false;
-    const enum errc code = endpoint_probe(attempt->endpoint, how, &is_ready, err);
+    const enum errc code = must_be_ready ? endpoint_probe(attempt->endpoint, how, &is_ready, err)
+                                         : endpoint_check(attempt, how, &is_ready, err);
 
     if (code == OK && client->settings.region[0] == '\0') {
         copy_region(client->settings.region, attempt->endpoint->region);
@@ -134,6 +150,15 @@ static enum errc probe(struct app_client *client, const struct endpoint_attempt 
     return code == OK && !is_ready && (must_be_ready || has_choice)
                ? err_set(err, ERR_UNAVAILABLE, "the node is not ready")
                : code;
+}
+
+/* Without a region, the first endpoint decides it, so a faster one must not overtake that one. */
+static enum errc try_endpoints(struct app_client *client, struct endpoints_policy policy,
+                               endpoint_attempt_fn *attempt, void *arg, struct err *err) {
+    const struct http_call probes = {.ca = unless_empty(client->settings.ca)};
+
+    policy.probes = client->settings.region[0] != '\0' ? &probes : NULL;
+    return endpoints_try(&client->settings.endpoints, &policy, attempt, arg, err);
 }
 
 struct foreign_try {
@@ -154,8 +179,7 @@ static enum errc attempt_foreign(void *arg, const struct endpoint_attempt *attem
 
 enum errc app_try(struct app_client *client, app_attempt_fn *attempt, void *arg, struct err *err) {
     struct foreign_try try = {.client = client, .attempt = attempt, .arg = arg};
-    const enum errc code =
-        endpoints_try(&client->settings.endpoints, &client->policy, attempt_foreign, &try, err);
+    const enum errc code = try_endpoints(client, client->policy, attempt_foreign, &try, err);
 
     client->is_fallback = client->has_named_region = false;
     copy_region(client->signed_region, client->settings.region);
@@ -219,8 +243,11 @@ struct calling {
     bool was_renewed;
     /* For each endpoint, the last round in which it gave no response or was not ready, plus 1. */
     unsigned failed_round[ENDPOINTS_MAX];
-    char no_route[REGION]; /* a region that did not reach `region` in the first round */
-    json_t *response;      /* owned */
+    char no_route[REGION];      /* a region that did not reach `region` in the first round */
+    unsigned n_strict_rounds;   /* these rounds ask for a current member */
+    bool has_left_member;       /* a member that is not current has refused the request */
+    char behind_ms[HTTP_ASKED]; /* the response's MEMBER_BEHIND_HEADER */
+    json_t *response;           /* owned */
 };
 
 /* The request as one attempt sends it. */
@@ -229,7 +256,28 @@ struct sending {
     struct http_call how;
     const char *region;
     bool is_fallback;
+    unsigned round;
 };
+
+static bool reads_value(const struct calling *calling) {
+    return strcmp(calling->request->target, "secretsmanager.GetSecretValue") == 0;
+}
+
+static enum errc take_response(struct calling *calling, const struct sending *sending,
+                               const struct http_answer *answer, json_t *json, struct err *err) {
+    const char *behind_ms = answer->asked[SIGNED_CALL_BEHIND];
+
+    if (reads_value(calling) &&
+        !secret_order_admits(calling->request->body, json, answer->asked[SIGNED_CALL_POSITION],
+                             behind_ms[0] == '\0') &&
+        !(calling->request->may_go_back && sending->round > calling->n_strict_rounds)) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "this member has an older version than the one that was read before");
+    }
+    memcpy(calling->behind_ms, behind_ms, sizeof(calling->behind_ms));
+    calling->response = json_incref(json);
+    return OK;
+}
 
 static enum errc read_response(struct calling *calling, const struct sending *sending,
                                const struct http_answer *answer, struct err *err) {
@@ -244,8 +292,11 @@ static enum errc read_response(struct calling *calling, const struct sending *se
                               strstr(message, "should be scoped to a valid Region") != NULL;
 
     if (answer->status == 200 && json_is_object(json)) {
-        calling->response = json_incref(json);
-        return OK;
+        return take_response(calling, sending, answer, json, err);
+    }
+    if (answer->status == MEMBER_REFUSAL_STATUS && answer->asked[SIGNED_CALL_BEHIND][0] != '\0') {
+        calling->has_left_member = true;
+        return err_set(err, ERR_UNAVAILABLE, "the region is not current");
     }
     if (is_misplaced) {
         return err_set(err,
@@ -273,6 +324,18 @@ static enum errc read_response(struct calling *calling, const struct sending *se
     return err->code;
 }
 
+/* A node that fails also breaks its waits off, but not twice after the same time. */
+static void note_broken_wait(struct app_client *client, uint64_t took_ms) {
+    if (took_ms < BROKEN_ALIKE_MS) {
+        return;
+    }
+    if (took_ms < client->broken_ms + BROKEN_ALIKE_MS &&
+        client->broken_ms < took_ms + BROKEN_ALIKE_MS) {
+        client->idle_limit_ms = took_ms;
+    }
+    client->broken_ms = took_ms;
+}
+
 static enum errc post(struct calling *calling, const struct sending *sending,
                       const struct aws_key *key, struct err *err) {
     const struct app_request *request = calling->request;
@@ -290,7 +353,10 @@ static enum errc post(struct calling *calling, const struct sending *sending,
         .timeout_ms = is_once ? ONCE_MS : sending->how.timeout_ms + request->wait_ms,
         .is_cancelled = calling->is_cancelled,
         .connections = sending->how.connections,
-        .is_long_poll = request->wait_ms > 0};
+        .is_long_poll = request->wait_ms > 0,
+        .needs_current = sending->round < calling->n_strict_rounds && !sending->is_fallback,
+        .wants_position = reads_value(calling)};
+    const uint64_t began_ms = world_mono_ms(world_system());
     struct http_answer answer = {.status = 0};
     enum errc code;
 
@@ -298,6 +364,12 @@ static enum errc post(struct calling *calling, const struct sending *sending,
     code =
         body != NULL ? signed_call(&call, &signer, &answer, err) : err_default(err, ERR_NO_MEMORY);
     *health_of(calling->client, sending->endpoint) = code == OK && answer.status < 500;
+    /* A balancer ends an idle request with a gateway's error, or closes the connection. */
+    if (request->wait_ms > 0 &&
+        (code == ERR_UNAVAILABLE || answer.status == 502 || answer.status == 504) &&
+        (calling->is_cancelled == NULL || !atomic_load(calling->is_cancelled))) {
+        note_broken_wait(calling->client, world_mono_ms(world_system()) - began_ms);
+    }
     if (code == OK) {
         code = read_response(calling, sending, &answer, err);
     } else if (code == ERR_UNAVAILABLE && is_once) {
@@ -391,11 +463,17 @@ static enum errc attempt_call(void *arg, const struct endpoint_attempt *attempt,
     const struct endpoint *endpoint = attempt->endpoint;
     unsigned *failed_round = &calling->failed_round[endpoint - client->settings.endpoints.all];
     struct sending sending = {.endpoint = endpoint,
+                              .round = attempt->round,
                               .how = prepare_call(client, attempt, calling->is_cancelled),
                               .is_fallback = calling->may_fall_back &&
                                              (attempt->pass == 0) == calling->prefers_fallback};
     enum errc code;
 
+    /* The request's own region lives, and is asked again before another region's replica is. */
+    if (sending.is_fallback && calling->has_left_member &&
+        attempt->round < calling->n_strict_rounds) {
+        return ERR_UNAVAILABLE;
+    }
     /* Each of these attempts could cost a timeout, and would fail like an earlier one. */
     if (*failed_round == attempt->round + 1 ||
         (sending.is_fallback && !is_foreign(calling, endpoint)) ||
@@ -429,7 +507,32 @@ static enum errc run_call(struct calling *calling, struct err *err) {
     policy.is_cancelled = calling->is_cancelled;
     policy.n_passes = calling->may_fall_back ? 2 : 1;
     client->is_fallback = false;
-    return endpoints_try(&client->settings.endpoints, &policy, attempt_call, calling, err);
+    return try_endpoints(client, policy, attempt_call, calling, err);
+}
+
+static void note_member(const struct calling *calling, uint64_t now_ms) {
+    struct app_client *client = calling->client;
+    const char *url = app_client_origin(client).url;
+    const unsigned long long age_s = strtoull(calling->behind_ms, NULL, 10) / 1000;
+
+    client->is_behind = calling->behind_ms[0] != '\0';
+    if (client->is_behind && calling->has_left_member) {
+        client->lenient_end_ms = now_ms + LENIENT_MS;
+    }
+    if (!calling->has_left_member || now_ms < client->next_notice_ms[client->is_behind]) {
+        return;
+    }
+    client->next_notice_ms[client->is_behind] = now_ms + NOTICE_MS;
+    if (!client->is_behind) {
+        print(stderr, "redoubt: a region was not current, so another member answers at %s.\n", url);
+    } else if (age_s > 0) {
+        print(stderr,
+              "redoubt: no current region answers. The answer of %s may be %llu seconds old.\n",
+              url, age_s);
+    } else {
+        print(stderr, "redoubt: no current region answers. The answer of %s may be outdated.\n",
+              url);
+    }
 }
 
 enum errc app_call(struct app_client *client, const struct app_request *request, json_t **ret,
@@ -446,6 +549,7 @@ enum errc app_call(struct app_client *client, const struct app_request *request,
     struct err why;
     enum errc code;
 
+    client->idle_limit_ms = 0;
     copy_region(calling.region, request->region != NULL ? request->region : "");
     find_arn_region(request->body, calling.region);
     client->has_named_region = calling.region[0] != '\0' || request->is_local;
@@ -455,6 +559,9 @@ enum errc app_call(struct app_client *client, const struct app_request *request,
     calling.prefers_fallback = calling.may_fall_back &&
                                strcmp(calling.region, client->lost_region) == 0 &&
                                world_mono_ms(world_system()) < client->fallback_end_ms;
+    if (world_mono_ms(world_system()) >= client->lenient_end_ms) {
+        calling.n_strict_rounds = endpoints->n > 1 ? 1 : BALANCER_ROUNDS;
+    }
     code = run_call(&calling, &why);
     /* Another region's refusal counts only after the request's own region has been tried. */
     if (code != OK && code != ERR_UNAVAILABLE && client->is_fallback && calling.prefers_fallback) {
@@ -467,6 +574,9 @@ enum errc app_call(struct app_client *client, const struct app_request *request,
         client->fallback_end_ms = world_mono_ms(world_system()) + FALLBACK_MS;
     } else if (code == OK && !client->is_fallback && calling.prefers_fallback) {
         client->fallback_end_ms = 0;
+    }
+    if (code == OK) {
+        note_member(&calling, world_mono_ms(world_system()));
     }
     if (ret != NULL && code == OK) {
         *ret = json_incref(calling.response);

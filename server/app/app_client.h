@@ -10,7 +10,10 @@
  * another refusal. It stays with the endpoint that answered. Credentials are renewed before they
  * expire, at the endpoint that is being tried.
  *
- * Calls block. One thread at a time may use a client. No thread is started. */
+ * The client asks for a member that is current (docs/balancers.md), and says on standard error when
+ * it has to leave or use one that is not. GetSecretValue never goes back to an older version.
+ *
+ * Calls block. One thread at a time may use a client. No thread outlasts a call. */
 #ifndef SERVER_APP_APP_CLIENT_H
 #define SERVER_APP_APP_CLIENT_H
 
@@ -64,6 +67,7 @@ struct app_request {
     enum app_kind kind;
     const char *region; /* signs for this region only, without a fallback */
     bool has_no_fallback;
+    bool may_go_back; /* an older version is better than none (server/app/secret_order.h) */
     bool is_local;    /* signs for the region of the endpoint, whichever region that is */
     unsigned wait_ms; /* how long the server may hold a long poll; extends each timeout */
     const atomic_bool *is_cancelled; /* replaces the client's flag for this call */
@@ -85,9 +89,13 @@ struct app_origin {
     const char *url;
     const char *region; /* the region for which the request was signed */
     bool is_fallback;   /* the client's own region did not answer */
+    bool is_behind;     /* the region that has answered is not current */
     /* No region was set and the first endpoint did not answer, so another endpoint decided. Writes
      * and reads with `has_no_fallback` are then refused. */
     bool is_region_guessed;
+    /* The call's long polls have broken off after this time, as at a balancer's idle timeout, or
+     * this is 0. It is set after an error too. */
+    uint64_t idle_limit_ms;
 };
 struct app_origin app_client_origin(const struct app_client *client);
 

@@ -75,7 +75,8 @@ enum errc secret_value_fetch(struct app_client *client, const struct secret_refe
     AUTO(json_text_release) json_t *response = NULL;
     const struct app_request request = {.target = "secretsmanager.GetSecretValue",
                                         .body = body,
-                                        .has_no_fallback = reference->has_no_fallback};
+                                        .has_no_fallback = reference->has_no_fallback,
+                                        .may_go_back = reference->may_go_back};
     struct err why;
     enum errc code = app_call(client, &request, &response, &why);
 

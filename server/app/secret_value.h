@@ -9,8 +9,8 @@
 struct secret_reference {
     char id[LIMIT_SECRET_ID + 1]; /* a name or an ARN */
     const char *key; /* the text after the first "#", borrowed; NULL selects the whole value */
-    const char *version, *stage; /* borrowed; the caller may set them after parsing */
-    bool has_no_fallback;        /* see struct app_request */
+    const char *version, *stage;       /* borrowed; the caller may set them after parsing */
+    bool has_no_fallback, may_go_back; /* see struct app_request */
 };
 
 /* Returns ERR_INVALID_PARAMETER with a message that names the problem. */

@@ -167,21 +167,32 @@ static enum errc take_changes(struct secret_watch *watch, json_t *list,
     return OK;
 }
 
-/* Follows the server's suggestion as far as the path to the server allows. */
-static void choose_wait(struct secret_watch *watch, const json_t *response, uint64_t took_ms) {
+/* Follows the server's suggestion as far as the path to the server allows. Returns true if the last
+ * wait was too long for that path. */
+static bool choose_wait(struct secret_watch *watch, const json_t *response, uint64_t took_ms) {
+    const struct app_origin origin = app_client_origin(watch->client);
     const json_int_t suggested =
         json_integer_value(json_object_get(response, "SuggestedWaitSeconds"));
     const unsigned took_s =
         took_ms / 1000 < watch->wait_s ? (unsigned)(took_ms / 1000) : watch->wait_s;
+    const unsigned allowed_s = (unsigned)(origin.idle_limit_ms * 3 / 4 / 1000);
+    const bool was_too_long = allowed_s > 0 && origin.idle_limit_ms < watch->wait_s * 1000 + 500;
 
-    if (response == NULL && took_s > WAIT_S) {
+    if (was_too_long) {
+        watch->short_wait_s = allowed_s;
+        watch->short_waits_end_ms = now_ms() + SHORT_WAITS_MS;
+    } else if (response == NULL && took_s > WAIT_S) {
         watch->short_wait_s = took_s * 3 / 4 > WAIT_S ? took_s * 3 / 4 : WAIT_S;
         watch->short_waits_end_ms = now_ms() + SHORT_WAITS_MS;
     }
-    watch->wait_s = suggested > WAIT_S && suggested <= WAIT_MAX_S ? (unsigned)suggested : WAIT_S;
+    /* The watch looks for a current member between two waits at a member that is not current. */
+    watch->wait_s = suggested > WAIT_S && suggested <= WAIT_MAX_S && !origin.is_behind
+                        ? (unsigned)suggested
+                        : WAIT_S;
     if (now_ms() < watch->short_waits_end_ms && watch->wait_s > watch->short_wait_s) {
         watch->wait_s = watch->short_wait_s;
     }
+    return was_too_long;
 }
 
 /* Turns the event into a reset if an earlier one has to be repeated now. */
@@ -204,7 +215,8 @@ static enum errc call_feed(struct secret_watch *watch, struct secret_watch_event
                            struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
     const uint64_t began_ms = now_ms();
-    const unsigned wait_s = watch->repeat_ms != 0 ? REPEAT_S + 1 : watch->wait_s;
+    const unsigned wait_s =
+        watch->repeat_ms != 0 && watch->wait_s > REPEAT_S ? REPEAT_S + 1 : watch->wait_s;
     const struct app_request request = {.target = "secretsmanager.WatchSecrets",
                                         .body = watch->request,
                                         .wait_ms =
@@ -216,7 +228,9 @@ static enum errc call_feed(struct secret_watch *watch, struct secret_watch_event
     json_t *cursor = json_object_get(response, "Cursor");
     json_t *changes = json_object_get(response, "Changes");
 
-    choose_wait(watch, response, now_ms() - began_ms);
+    if (choose_wait(watch, response, now_ms() - began_ms) && code == ERR_UNAVAILABLE) {
+        return OK; /* the next round waits less */
+    }
     if (code == OK && (!json_is_string(cursor) || !json_is_array(changes))) {
         code = err_set(err, ERR_UNKNOWN_OPERATION, "The server has no change feed.");
     }

@@ -5,7 +5,7 @@
  * change of a current value is followed by an event, so a caller that reads after each event ends
  * up with the latest values. An event does not prove that a value differs.
  *
- * Calls block, so a watch usually has a thread and a client of its own. No thread is started. */
+ * Calls block, so a watch usually has a thread and a client of its own. */
 #ifndef SERVER_APP_SECRET_WATCH_H
 #define SERVER_APP_SECRET_WATCH_H
 

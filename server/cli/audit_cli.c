@@ -28,7 +28,8 @@ static enum errc open_trail(struct cli *cli, bool is_region, struct audit_paths 
         return cli_usage(cli, err,
                          "name the audit files, or use --config FILE to read those of a node");
     }
-    code = (is_region ? server_open : server_open_local)(&cli->server, place, err);
+    code = is_region ? server_open(&cli->server, place, false, err)
+                     : server_open_local(&cli->server, place, err);
     if (code == OK && cli->server.config != NULL) {
         audit_paths_read(cli->server.config, paths);
     }

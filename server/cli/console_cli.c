@@ -49,6 +49,7 @@ static enum errc print_link(struct cli *cli, struct err *err) {
 
 const struct command console_commands[] = {
     {.words = "console",
+     .works_anywhere = true,
      .summary = "Print a link that signs you in to the web console once",
      .args = ARGS(OPT_SERVER, OPT_JSON),
      .example = "--endpoint https://secrets.example.com:7400",

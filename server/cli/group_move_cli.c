@@ -244,6 +244,7 @@ static enum errc run_move(struct cli *cli, struct err *err) {
 
 const struct command group_move_commands[] = {
     {.words = "switchover",
+     .works_anywhere = true,
      .summary = "Move the primary of failover groups to another region, and lose nothing",
      .description = "Without --group, all groups of which REGION is a member move, and then the "
                     "home of the identities. Writes wait for a moment, and do not fail. The "
@@ -253,6 +254,7 @@ const struct command group_move_commands[] = {
      .example = "--to eu-west-1\n--to us-east-1 --group apps --dry-run",
      .run = run_move},
     {.words = "failover",
+     .works_anywhere = true,
      .summary = "Move the primary of failover groups away from a region that is lost",
      .description = "If the primary answers and can hand over, this is a switchover. Otherwise the "
                     "command says which changes may be missing. They are kept as conflicts when "

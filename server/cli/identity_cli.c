@@ -362,19 +362,21 @@ static enum errc run_create(struct cli *cli, struct err *err) {
 /* The commands that users, groups, roles and policies have in common. */
 #define LIST(word, kind, columns_)                                                                 \
     {                                                                                              \
-        .words = word " list", .summary = "List the " #kind " of an account",                      \
-        .args = ARGS(IN_ACCOUNT, OPT_JSON), .example = "--account 111122223333", .run = run_list,  \
-        .data = &(kind), .columns = (columns_)                                                     \
+        .words = word " list", .works_anywhere = true,                                             \
+        .summary = "List the " #kind " of an account", .args = ARGS(IN_ACCOUNT, OPT_JSON),         \
+        .example = "--account 111122223333", .run = run_list, .data = &(kind),                     \
+        .columns = (columns_)                                                                      \
     }
 #define SHOW(word, kind, name)                                                                     \
     {                                                                                              \
-        .words = word " show", .summary = "Print a " word " as JSON that `apply` accepts",         \
+        .words = word " show", .works_anywhere = true,                                             \
+        .summary = "Print a " word " as JSON that `apply` accepts",                                \
         .args = ARGS(NAME("The " word), IN_ACCOUNT, ALWAYS_JSON), .example = (name),               \
         .run = run_show, .data = &(kind)                                                           \
     }
 #define DELETE(word, kind, name, summary_)                                                         \
     {                                                                                              \
-        .words = word " delete", .summary = (summary_),                                            \
+        .words = word " delete", .works_anywhere = true, .summary = (summary_),                    \
         .args = ARGS(NAME("The " word), IN_ACCOUNT, OPT_JSON), .example = (name),                  \
         .run = run_delete, .data = &(kind)                                                         \
     }
@@ -473,6 +475,7 @@ const struct command identity_commands[] = {
      .example = "\n--acknowledge",
      .run = run_lost_identities},
     {.words = "region move-home",
+     .works_anywhere = true,
      .summary = "Make a region the home of users, access keys, roles and policies",
      .description = "Run this in any region. No change is lost, unless --force is given and the "
                     "present home does not answer or has a new store.",
@@ -482,12 +485,14 @@ const struct command identity_commands[] = {
      .example = "eu-west-1",
      .run = run_move_home},
     {.words = "export",
+     .works_anywhere = true,
      .summary = "Print accounts, users, groups, roles and policies for `apply`",
      .args = ARGS(OPT(ARG_ACCOUNT, "account", "ACCOUNT", "Only this account", .exits_1 = true),
                   OPT_SERVER, ALWAYS_JSON),
      .example = "> people.json",
      .run = run_export},
     {.words = "account create",
+     .works_anywhere = true,
      .summary = "Create an account",
      .description = "`redoubt access-key create --account ACCOUNT` creates its first root key.",
      .args =
@@ -496,6 +501,7 @@ const struct command identity_commands[] = {
      .run = run_create_account,
      .data = &accounts},
     {.words = "account list",
+     .works_anywhere = true,
      .summary = "List the accounts",
      .args = ARGS(OPT_SERVER, OPT_JSON),
      .example = "--json",
@@ -505,18 +511,21 @@ const struct command identity_commands[] = {
          COL("ACCOUNT", "account"), COL("NAME", "name"), COL_AS("USERS", "users", COLUMN_COUNT),
          COL_AS("ROLES", "roles", COLUMN_COUNT), COL_AS("POLICIES", "policies", COLUMN_COUNT))},
     {.words = "account show",
+     .works_anywhere = true,
      .summary = "Print an account as JSON that `apply` accepts",
      .args = ARGS(ACCOUNT_ID, OPT_SERVER, ALWAYS_JSON),
      .example = "111122223333",
      .run = run_show,
      .data = &accounts},
     {.words = "account delete",
+     .works_anywhere = true,
      .summary = "Delete an account that has no secrets, with its users, roles and policies",
      .args = ARGS(ACCOUNT_ID, OPT_SERVER, OPT_JSON),
      .example = "111122223333",
      .run = run_delete,
      .data = &accounts},
     {.words = "user create",
+     .works_anywhere = true,
      .summary = "Create a user, optionally with a policy and an access key",
      .args = ARGS(NAME("The user"), IN_ACCOUNT, PATH,
                   OPT(ARG_TEXT, "policy", "NAME|ARN",
@@ -529,18 +538,21 @@ const struct command identity_commands[] = {
     SHOW("user", users, "alice"),
     DELETE("user", users, "alice", "Delete a user with its access keys and inline policies"),
     {.words = "group create",
+     .works_anywhere = true,
      .summary = "Create a group, whose policies apply to all its users",
      .args = ARGS(NAME("The group"), IN_ACCOUNT, PATH),
      .example = "developers",
      .run = run_create,
      .data = &groups},
     {.words = "group add",
+     .works_anywhere = true,
      .summary = "Add a user to a group",
      .args = member_args,
      .example = "developers --user alice",
      .run = run_membership,
      .data = "AddUserToGroup"},
     {.words = "group remove",
+     .works_anywhere = true,
      .summary = "Remove a user from a group",
      .args = member_args,
      .example = "developers --user alice",
@@ -551,6 +563,7 @@ const struct command identity_commands[] = {
     DELETE("group", groups, "developers",
            "Delete a group and its inline policies, but not its users"),
     {.words = "role create",
+     .works_anywhere = true,
      .summary = "Create a role",
      .args = ARGS(NAME("The role"),
                   OPT(ARG_FILE, "trust", "FILE|-",
@@ -563,6 +576,7 @@ const struct command identity_commands[] = {
     SHOW("role", roles, "deploy"),
     DELETE("role", roles, "deploy", "Delete a role and its inline policies"),
     {.words = "policy create",
+     .works_anywhere = true,
      .summary = "Create a managed policy for users, groups and roles",
      .args = ARGS(NAME("The policy"),
                   OPT(ARG_FILE, "document", "FILE|-", "The policy document", IS_REQUIRED),
@@ -571,12 +585,14 @@ const struct command identity_commands[] = {
      .run = run_create,
      .data = &policies},
     {.words = "policy attach",
+     .works_anywhere = true,
      .summary = "Attach a policy to a user, a role or a group",
      .args = tie_args,
      .example = "read-db --user alice",
      .run = run_tie,
      .data = "Attach"},
     {.words = "policy detach",
+     .works_anywhere = true,
      .summary = "Detach a policy from a user, a role or a group",
      .args = tie_args,
      .example = "read-db --user alice",
@@ -587,6 +603,7 @@ const struct command identity_commands[] = {
     SHOW("policy", policies, "read-db"),
     DELETE("policy", policies, "read-db", "Delete a policy that is not attached"),
     {.words = "access-key create",
+     .works_anywhere = true,
      .summary = "Create an access key, and print its secret once",
      .args = ARGS(OPT(ARG_TEXT, "user", "NAME", "The key's owner (default: the account's root)"),
                   IN_ACCOUNT,
@@ -595,6 +612,7 @@ const struct command identity_commands[] = {
      .example = "--user alice --profile alice >> ~/.aws/credentials",
      .run = run_create_key},
     {.words = "access-key list",
+     .works_anywhere = true,
      .summary = "List the access keys of a user or of the account's root",
      .args = ARGS(OPT(ARG_TEXT, "user", "NAME", "The keys' owner (default: the account's root)"),
                   IN_ACCOUNT, OPT_JSON),
@@ -602,18 +620,21 @@ const struct command identity_commands[] = {
      .run = run_list_keys,
      .columns = COLUMNS(COL("ACCESS KEY", "id"), COL("STATUS", "status"))},
     {.words = "access-key deactivate",
+     .works_anywhere = true,
      .summary = "Deactivate an access key, so that its requests are refused at once",
      .args = ARGS(KEY_ID, OPT_SERVER),
      .example = "AKIAIOSFODNN7EXAMPLE",
      .run = run_change_key,
      .data = "Inactive"},
     {.words = "access-key activate",
+     .works_anywhere = true,
      .summary = "Activate an access key again",
      .args = ARGS(KEY_ID, OPT_SERVER),
      .example = "AKIAIOSFODNN7EXAMPLE",
      .run = run_change_key,
      .data = "Active"},
     {.words = "access-key delete",
+     .works_anywhere = true,
      .summary = "Delete an access key",
      .args = ARGS(KEY_ID, OPT_SERVER),
      .example = "AKIAIOSFODNN7EXAMPLE",

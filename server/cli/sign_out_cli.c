@@ -20,6 +20,7 @@ static enum errc run_sign_out(struct cli *cli, struct err *err) {
 
 const struct command sign_out_commands[] = {
     {.words = "user sign-out",
+     .works_anywhere = true,
      .summary = "End a user's sessions and logins, in every region",
      .description = "Roles that the user has assumed end too. The user's access keys keep working.",
      .args = ARGS(OPERAND(ARG_TEXT, "user", "NAME", "The user", .member = "user"),
@@ -27,6 +28,7 @@ const struct command sign_out_commands[] = {
      .example = "alice",
      .run = run_sign_out},
     {.words = "role sign-out",
+     .works_anywhere = true,
      .summary = "End the sessions and logins of one person who signed in to a role",
      .description = "The person can sign in again, unless the identity provider refuses that.",
      .args = ARGS(OPERAND(ARG_TEXT, "role", "NAME", "The role", .member = "role"),

@@ -290,6 +290,7 @@ static enum errc run_status(struct cli *cli, struct err *err) {
 
 const struct command status_commands[] = {
     {.words = "status",
+     .works_anywhere = true,
      .summary = "Show the state of all regions, and a fix for each problem",
      .description = "Urgent problems are marked with !!, other problems with ! and notices with -. "
                     "Run a suggested command in the region that has the problem, except for "

@@ -2,7 +2,11 @@
 
 #include "api/listeners/admin_listener.h"
 #include "api/protocol/admin_wire.h"
+#include "base/print.h"
+#include "base/world.h"
 #include "model/json_guard.h"
+#include "model/secret_id.h"
+#include "net/member_headers.h"
 #include "server/command/members.h"
 #include "server/command/signed_client.h"
 #include "server/command/socket_client.h"
@@ -10,7 +14,13 @@
 #include <string.h>
 #include <time.h>
 
-enum { TRIES = 20, RETRY_MS = 500, HTTP_UNAVAILABLE = 503 };
+enum {
+    TRIES = 20,
+    MOVES_MAX = 3,
+    RETRY_MS = 500,
+    LOST_REGION_MS = TRIES * RETRY_MS, /* each try at a lost region can take seconds */
+    HTTP_UNAVAILABLE = 503,
+};
 
 static const struct op *find_operation(const char *name) {
     for (const struct op *const *op = admin_ops; *op != NULL; op++) {
@@ -33,14 +43,16 @@ enum errc server_open_local(struct server *server, const char *path, struct err 
     return code;
 }
 
-enum errc server_open(struct server *server, const char *place, struct err *err) {
+enum errc server_open(struct server *server, const char *place, bool works_anywhere,
+                      struct err *err) {
     if (!signed_client_is_for(place)) {
         return server_open_local(server, place, err);
     }
-    *server = (struct server){.endpoint = place};
+    *server = (struct server){.endpoint = place, .works_anywhere = works_anywhere};
     const enum errc code = signed_client_region(&server->region, err);
 
-    return code == OK ? signed_client_choose(place, &server->endpoint, &server->had_choice, err)
+    return code == OK ? signed_client_choose(place, works_anywhere, &server->endpoint,
+                                             &server->had_choice, err)
                       : code;
 }
 
@@ -138,11 +150,39 @@ static enum errc send_request(const struct server *server, const char *operation
     return signed_client_call(server->endpoint, operation, &body, answer, err);
 }
 
+/* Returns NULL unless the response names a region that answers in place of the request's own. */
+static const char *alternative_in(const json_t *response) {
+    const char *region = member_text(response, MEMBER_ALTERNATIVE);
+
+    return region_name_is_valid(region) ? region : NULL;
+}
+
+/* Sends the request, and parses the response into *ret if it is JSON. */
+static enum errc exchange(struct server *server, const char *operation, const json_t *request,
+                          struct http_answer *answer, json_t **ret, struct err *err) {
+    buf_reset(&answer->body);
+    const enum errc code = send_request(server, operation, request, answer, err);
+
+    json_decref(*ret);
+    *ret = code == OK && answer->body.len > 0
+               ? json_guard_load(answer->body.data, answer->body.len, JSON_ALLOW_NUL, NULL)
+               : NULL;
+    server->has_lost_region = answer->status / 100 != 2 && alternative_in(*ret) != NULL;
+    return code;
+}
+
 /* The error text is in "reason" on the admin socket, and in "Message" or "message" on the API. */
 static enum errc describe_refusal(const struct server *server, const struct http_answer *answer,
                                   const json_t *response, struct err *err) {
     static const char *const names[] = {"Message", "message", "reason"};
 
+    if (server->has_lost_region) {
+        return err_set(
+            err, ERR_INVALID_REQUEST,
+            "%s cannot be reached from %s. To run this command in %s instead, set AWS_REGION=%s",
+            server->region, alternative_in(response), alternative_in(response),
+            alternative_in(response));
+    }
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         if (member_text(response, names[i])[0] != '\0') {
             return err_set(err, ERR_INVALID_REQUEST, "%s", member_text(response, names[i]));
@@ -167,11 +207,15 @@ static enum errc call_once(struct server *server, const char *operation, const j
     enum errc code;
 
     buf_init(&answer.body, ADMIN_ANSWER_MAX);
-    code = send_request(server, operation, request, &answer, err);
-    *ret_status = code == OK ? answer.status : 0;
-    if (code == OK && answer.body.len > 0) {
-        response = json_guard_load(answer.body.data, answer.body.len, JSON_ALLOW_NUL, NULL);
+    code = exchange(server, operation, request, &answer, &response, err);
+    /* Behind a balancer, the first alternative may itself be cut off from the next node. */
+    for (unsigned n = 0; n < MOVES_MAX && server->has_lost_region && server->works_anywhere; n++) {
+        print(stderr, "redoubt: %s cannot be reached, so the command runs in %s.\n", server->region,
+              alternative_in(response));
+        signed_client_move(alternative_in(response));
+        code = exchange(server, operation, request, &answer, &response, err);
     }
+    *ret_status = code == OK ? answer.status : 0;
     (void)snprintf(server->refusal, sizeof(server->refusal), "%s",
                    answer.status / 100 != 2 ? member_text(response, "error") : "");
     if (code == OK && answer.status / 100 != 2) {
@@ -212,11 +256,14 @@ static bool is_temporary(const char *refusal, long status) {
 enum errc server_retry(struct server *server, const char *operation, const json_t *request,
                        json_t **ret, struct err *err) {
     const struct timespec pause = {.tv_nsec = RETRY_MS * 1000L * 1000L};
+    const uint64_t began_ms = world_mono_ms(world_system());
 
     for (unsigned tries = 1;; tries++) {
         long status;
         const enum errc code = call_once(server, operation, request, ret, &status, err);
         if (code == OK || !is_temporary(server->refusal, status) || tries == TRIES ||
+            (server->has_lost_region &&
+             world_mono_ms(world_system()) - began_ms >= LOST_REGION_MS) ||
             nanosleep(&pause, NULL) != 0) {
             return code;
         }

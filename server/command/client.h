@@ -12,6 +12,8 @@ struct server {
     const char *endpoint;  /* the URL, borrowed; NULL for a local node */
     struct config *config; /* NULL for an endpoint; owned if server_open has loaded it */
     bool had_choice;       /* `endpoint` was chosen from several */
+    bool works_anywhere;   /* see struct command */
+    bool has_lost_region;  /* the last response has said that `region` cannot be reached */
     /* Set when server_retry has repeated a request after the error "outcome_unknown". The first
      * attempt may have taken effect. Never cleared. */
     bool is_unclear;
@@ -24,7 +26,8 @@ struct server {
 #define SERVER_OF(config_) ((struct server){.region = (config_)->region, .config = (config_)})
 
 /* `place` is a URL or the path of a configuration file, and is borrowed. No request is sent. */
-MUSTCHECK enum errc server_open(struct server *server, const char *place, struct err *err);
+MUSTCHECK enum errc server_open(struct server *server, const char *place, bool works_anywhere,
+                                struct err *err);
 MUSTCHECK enum errc server_open_local(struct server *server, const char *path, struct err *err);
 void server_close(struct server *server);
 

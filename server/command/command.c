@@ -63,7 +63,8 @@ static enum errc open_server(struct cli *cli, struct err *err) {
 
     for (const struct arg *arg = args_of(cli->command); arg->name != NULL; arg++) {
         if (arg->kind == ARG_SERVER) {
-            return server_open(&cli->server, endpoint != NULL ? endpoint : path, err);
+            return server_open(&cli->server, endpoint != NULL ? endpoint : path,
+                               cli->command->works_anywhere, err);
         }
         if (arg->kind == ARG_NODE) {
             return server_open_local(&cli->server, path, err);

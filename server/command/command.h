@@ -52,7 +52,10 @@ struct command {
     command_fn *run;
     int failure_status; /* the exit status after an error; 0 selects the default, which is 1 */
     bool has_own_watch; /* the command's --watch is not OPT_WATCH, and `run` is called once */
-    const void *data;   /* a parameter for a `run` function that several commands share */
+    /* The command means the same in every region that shares the identities. If the caller's
+     * region is lost, it signs for the region that answers instead. */
+    bool works_anywhere;
+    const void *data; /* a parameter for a `run` function that several commands share */
 
     /* A command without `run` calls the server's `operation` with cli->request. With --json it
      * prints the response. Otherwise it prints a table of `columns`, or the `success` text. */

@@ -52,6 +52,10 @@ enum errc signed_client_region(const char **ret, struct err *err) {
     return code;
 }
 
+void signed_client_move(const char *region) {
+    (void)snprintf(profile.region, sizeof(profile.region), "%s", region);
+}
+
 static const char *without_region(const char *place) {
     const size_t len = strcspn(place, "=:/");
 
@@ -65,7 +69,8 @@ bool signed_client_is_for(const char *place) {
 }
 
 /* The first round looks for a node that is ready. Later rounds accept any node, because many
- * commands exist to repair a region that is not ready. */
+ * commands exist to repair a region that is not ready. A second pass accepts the nodes of other
+ * regions, which forward a request or name their region instead. */
 static enum errc check_node(void *arg, const struct endpoint_attempt *attempt, struct err *err) {
     const struct http_call how = {.ca = profile.ca[0] != '\0' ? profile.ca : NULL,
                                   .timeout_ms = attempt->timeout_ms};
@@ -73,10 +78,10 @@ static enum errc check_node(void *arg, const struct endpoint_attempt *attempt, s
     bool is_ready = false;
     enum errc code = OK;
 
-    if (region[0] == '\0' || strcmp(region, profile.region) == 0) {
-        code = endpoint_probe(attempt->endpoint, &how, &is_ready, err);
+    if (attempt->pass > 0 || region[0] == '\0' || strcmp(region, profile.region) == 0) {
+        code = endpoint_check(attempt, &how, &is_ready, err);
     }
-    if (code == OK && strcmp(region, profile.region) != 0) {
+    if (code == OK && attempt->pass == 0 && strcmp(region, profile.region) != 0) {
         return err_set(err, ERR_UNAVAILABLE, "it is not a node of %s", profile.region);
     }
     return code == OK && !is_ready && attempt->round == 0
@@ -84,9 +89,11 @@ static enum errc check_node(void *arg, const struct endpoint_attempt *attempt, s
                : code;
 }
 
-enum errc signed_client_choose(const char *place, const char **ret, bool *ret_had_choice,
-                               struct err *err) {
-    static const struct endpoints_policy policy = {.total_ms = 0};
+enum errc signed_client_choose(const char *place, bool takes_any_region, const char **ret,
+                               bool *ret_had_choice, struct err *err) {
+    const struct http_call probes = {.ca = profile.ca[0] != '\0' ? profile.ca : NULL};
+    const struct endpoints_policy policy = {.n_passes = takes_any_region ? 2 : 1,
+                                            .probes = &probes};
     static struct endpoints endpoints;
     enum errc code;
 
@@ -96,6 +103,7 @@ enum errc signed_client_choose(const char *place, const char **ret, bool *ret_ha
         return OK;
     }
     endpoints.n = endpoints.current = 0;
+    endpoints.has_answered = false;
     code = endpoints_add(&endpoints, place, err);
     *ret_had_choice = endpoints.n > 1;
     if (code == OK && endpoints.n > 1) {

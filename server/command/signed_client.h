@@ -13,13 +13,16 @@
 const char *signed_client_endpoint(void);
 /* Sets *ret to the region that the AWS CLI would use, in static memory. */
 MUSTCHECK enum errc signed_client_region(const char **ret, struct err *err);
+/* Signs all further requests for `region`. This changes the text of signed_client_region. */
+void signed_client_move(const char *region);
 /* Whether `place` is a URL or a list of endpoints rather than a path. */
 bool signed_client_is_for(const char *place);
 /* Sets *ret to the URL that a command uses for all its requests. From a list (net/aws/endpoints.h)
  * it takes the first node of the region that answers, so that no request has to be repeated at
- * another node. *ret is valid until the next call. Call signed_client_region first. */
-MUSTCHECK enum errc signed_client_choose(const char *place, const char **ret, bool *ret_had_choice,
-                                         struct err *err);
+ * another node. With `takes_any_region`, a node of another region is the second choice. *ret is
+ * valid until the next call. Call signed_client_region first. */
+MUSTCHECK enum errc signed_client_choose(const char *place, bool takes_any_region, const char **ret,
+                                         bool *ret_had_choice, struct err *err);
 /* Sends a request and waits for the response, whatever its HTTP status. Call signed_client_region
  * first. */
 MUSTCHECK enum errc signed_client_call(const char *endpoint, const char *operation,

@@ -246,7 +246,7 @@ static enum errc start_service(const struct site *site, struct err *err) {
                        "See `journalctl -u redoubt`",
                        why.message);
     }
-    if (server_open(&server, site->config, err) != OK) {
+    if (server_open_local(&server, site->config, err) != OK) {
         return err->code;
     }
     while (!is_ready && world_mono_ms(world_system()) < until) {

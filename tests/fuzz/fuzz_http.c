@@ -3,6 +3,7 @@
  * request. */
 #include "api/http/http_origin.h"
 #include "api/http/http_parse.h"
+#include "api/http/http_proxied.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -69,6 +70,11 @@ static uint64_t mix_request(uint64_t hash, struct http_parser *parser) {
     hash = mix(hash, &request.expect_continue, 1);
     const bool is_refused = http_origin_refusal(&request, false) != NULL;
     hash = mix(hash, &is_refused, 1);
+    char remote[REMOTE_TEXT] = "10.0.0.1:1";
+    bool is_encrypted = false;
+    if (proxied_read_forwarded(&request, "10.0.0.0/8", remote, &is_encrypted)) {
+        hash = mix(hash, remote, strlen(remote));
+    }
     check_written(&request);
     http_request_fini(&request);
     return hash;
@@ -104,7 +110,10 @@ static uint64_t run(const uint8_t *data, size_t size, size_t piece) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     uint64_t whole = run(data, size, SIZE_MAX);
     size_t piece = size > 0 ? (size_t)data[size - 1] + 2 : 2;
+    char remote[REMOTE_TEXT] = "";
+    size_t used = 0;
 
+    CHECK(proxied_read_header(data, size, &used, remote) != PROXY_HEADER_READ || used <= size);
     CHECK(run(data, size, 1) == whole);
     CHECK(run(data, size, piece) == whole);
     return 0;

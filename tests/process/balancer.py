@@ -1,4 +1,4 @@
-"""A real load balancer for tests."""
+"""Real load balancers for tests."""
 import contextlib
 import os
 import pathlib
@@ -9,7 +9,8 @@ from collections.abc import Iterable, Iterator
 from cluster import eventually
 from machine import lacks
 
-NGINX = "/usr/sbin/nginx"
+NGINX, HAPROXY = "/usr/sbin/nginx", "/usr/sbin/haproxy"
+SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "packaging" / "balancers"
 
 
 def listens(port: int) -> bool:
@@ -18,10 +19,19 @@ def listens(port: int) -> bool:
 
 
 @contextlib.contextmanager
-def round_robin(folder: pathlib.Path, port: int, addresses: Iterable[str]) -> Iterator[None]:
-    """Runs an nginx on loopback that takes the addresses in turn, and names the one that answered in the header x-upstream."""
-    if not os.path.exists(NGINX):
-        lacks("nginx")
+def running(port: int, *command: object) -> Iterator[None]:
+    if not os.path.exists(str(command[0])):
+        lacks(str(command[0]))
+    with subprocess.Popen([str(word) for word in command]) as process:
+        try:
+            eventually(lambda: listens(port), what=f"{command[0]} listens")
+            yield
+        finally:
+            process.kill()
+
+
+def nginx(folder: pathlib.Path, port: int, http: str) -> contextlib.AbstractContextManager[None]:
+    """Runs an nginx with the contents of its block `http`."""
     folder.mkdir(exist_ok=True)
     (folder / "nginx.conf").write_text(f"""
         master_process off; daemon off; pid {folder}/pid; error_log {folder}/log;
@@ -29,19 +39,43 @@ def round_robin(folder: pathlib.Path, port: int, addresses: Iterable[str]) -> It
         http {{
             access_log off;
             {" ".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))}
-            upstream nodes {{ {" ".join(f"server {address} fail_timeout=1s;" for address in addresses)} }}
-            server {{
-                listen 127.0.0.1:{port};
-                location / {{
-                    proxy_pass http://nodes; proxy_http_version 1.1; proxy_set_header Host $http_host;
-                    add_header x-upstream $upstream_addr always;
-                }}
+            {http}
+        }}""")
+    return running(port, NGINX, "-e", folder / "log", "-p", folder, "-c", folder / "nginx.conf")
+
+
+def round_robin(folder: pathlib.Path, port: int, addresses: Iterable[str]) -> contextlib.AbstractContextManager[None]:
+    """Runs an nginx on loopback that takes the addresses in turn, and names the one that answered in the header x-upstream."""
+    return nginx(folder, port, f"""
+        upstream nodes {{ {" ".join(f"server {address} fail_timeout=1s;" for address in addresses)} }}
+        server {{
+            listen 127.0.0.1:{port};
+            location / {{
+                proxy_pass http://nodes; proxy_http_version 1.1; proxy_set_header Host $http_host;
+                add_header x-upstream $upstream_addr always;
             }}
         }}""")
-    process = subprocess.Popen([NGINX, "-e", folder / "log", "-p", folder, "-c", folder / "nginx.conf"])
-    try:
-        eventually(lambda: listens(port), what="nginx listens")
-        yield
-    finally:
-        process.kill()
-        process.wait()
+
+
+def adapted(name: str, addresses: Iterable[str], changes: dict[str, object]) -> str:
+    """Returns a file of packaging/balancers with the changes that an operator makes. Each text must occur."""
+    text = (SHIPPED / name).read_text()
+    nodes = dict(zip(("east.example.com:7400", "west.example.com:7400", "europe.example.com:7400"), addresses, strict=True))
+    for old, new in {**nodes, "secrets.example.com": "localhost", **changes}.items():
+        assert old in text, old
+        text = text.replace(old, str(new))
+    return text
+
+
+def shipped_haproxy(folder: pathlib.Path, port: int, addresses: Iterable[str], ca: pathlib.Path) -> contextlib.AbstractContextManager[None]:
+    (folder / "haproxy.cfg").write_text(adapted("haproxy.cfg", addresses, {
+        "bind :443": f"bind 127.0.0.1:{port}", "/etc/haproxy/redoubt-ca.crt": ca,
+        "log /dev/log local0\n    user haproxy\n    group haproxy": f"log {folder}/no-syslog local0\n    nbthread 1\n    maxconn 400"}))
+    return running(port, HAPROXY, "-db", "-q", "-f", folder / "haproxy.cfg")
+
+
+def shipped_nginx(folder: pathlib.Path, port: int, addresses: Iterable[str], ca: pathlib.Path,
+                  pair: tuple[str, str]) -> contextlib.AbstractContextManager[None]:
+    return nginx(folder / "nginx", port, adapted("nginx.conf", addresses, {
+        "listen 443": f"listen 127.0.0.1:{port}", "/etc/nginx/redoubt-ca.crt": ca,
+        "/etc/nginx/redoubt-api.crt": pair[0], "/etc/nginx/redoubt-api.key": pair[1]}))

@@ -166,7 +166,8 @@ def test_a_failover_group_is_written_after_its_primary_is_lost():
         run(env, "secret", "put", "app/db#a", data=b"1")
         eventually(lambda: cluster.client(WEST).list_secrets()["SecretList"])
         cluster.kill(EAST)
-        assert run(env, "secret", "get", "app/db#a").stderr == b""
+        done = run(env, "secret", "get", "app/db#a")
+        assert done.stdout == b"1" and b"did not answer" not in done.stderr, "a member answers, and no replica"
         run({**env, "AWS_DEFAULT_REGION": WEST}, "failover", "--to", WEST, "--group", "all", "--accept-data-loss")
         run(env, "secret", "put", "app/db#b", data=b"2")
         assert json.loads(run(env, "secret", "get", "app/db").stdout) == {"a": "1", "b": "2"}

@@ -21,14 +21,14 @@ REGION = "us-east-1"
 
 
 class TlsCluster(Cluster):
-    """One node whose API speaks TLS, with these settings of [api] besides."""
+    """Regions of one node whose API speaks TLS, with these settings of [api] besides."""
 
-    def __init__(self, **api):
-        super().__init__([REGION], options=["--tls", "yes"])
+    def __init__(self, regions=(REGION,), **api):
+        super().__init__(regions, options=["--tls", "yes"])
         self.ca = self.data / "ca.crt"
         lines = "".join(f"{key} = {value}\n" for key, value in api.items())
-        text = self.config(REGION).read_text()
-        self.config(REGION).write_text(text.replace("[api]\n", "[api]\n" + lines))
+        for config in map(self.config, regions):
+            config.write_text(config.read_text().replace("[api]\n", "[api]\n" + lines))
 
     def endpoint(self, name):
         return super().endpoint(name).replace("http://127.0.0.1", "https://localhost")
@@ -107,7 +107,7 @@ def test_clients(usual):
     for options in [], ["--http2"], ["--http1.0"], ["--no-alpn"]:
         assert usual.curl(*options)[:2] == (0, 200), options
     assert usual.curl("--http2")[2] == "1.1"  # asked for, not had
-    assert usual.curl("--tls-max", "1.2")[0] != 0
+    assert usual.curl("--tls-max", "1.1")[0] != 0
 
 
 def test_without_trust_there_is_no_client(usual):
@@ -121,16 +121,22 @@ def test_handshakes(usual):
     assert "No client certificate CA names sent" in said
     code, said = usual.s_client("-alpn", "h2")
     assert code != 0 and "no application protocol" in said, said
-    code, said = usual.s_client("-tls1_2")
-    assert code != 0 and "protocol version" in said, said
     failed = 'redoubt_http_handshakes_failed_total{door="api"}'
     before = usual.metric(REGION, failed)
-    usual.s_client("-tls1_2")
-    assert before >= 2 and eventually(lambda: usual.metric(REGION, failed) == before + 1, what="a handshake is counted")
+    usual.s_client("-alpn", "h2")
+    assert before >= 1 and eventually(lambda: usual.metric(REGION, failed) == before + 1, what="a handshake is counted")
 
 
-def test_older_clients_by_setting():
-    with TlsCluster(tls_min_version="1.2") as cluster:
+def test_a_setting_refuses_older_clients():
+    with TlsCluster(tls_min_version="1.3") as cluster:
+        cluster.start()
+        code, said = cluster.s_client("-tls1_2")
+        assert code != 0 and "protocol version" in said, said
+        assert "TLSv1.3" in cluster.s_client()[1]
+
+
+def test_older_clients():
+    with TlsCluster() as cluster:
         cluster.start()
         assert "TLSv1.3" in cluster.s_client()[1]
         code, said = cluster.s_client("-tls1_2")

@@ -39,7 +39,7 @@ class Answer:
 
 
 def address(cluster, region=None):
-    host, port = cluster.endpoint(region or cluster.regions[0]).removeprefix("http://").split(":")
+    host, port = cluster.endpoint(region or cluster.regions[0]).partition("://")[2].split(":")
     return host, int(port)
 
 

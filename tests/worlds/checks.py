@@ -119,6 +119,20 @@ def check_all(world):
     return is_fine
 
 
+def check_lag(world):
+    """Runs all the time. An answer shows every change that was promised some seconds ago, or says that its region is not current."""
+    time.sleep(0.5)
+    now, facts = time.monotonic(), world.facts[-12:]
+    for fact in facts:
+        fact.promises = [*fact.promises[-2 * CURRENT_SECONDS:], (now, world.promised(fact))]
+    fact, node = world.rng.choice(facts), world.rng.choice(world.deployment.nodes_of(*world.deployment.members))
+    floor = min(promise for _, promise in fact.promises)
+    if fact.promises[0][0] <= now - CURRENT_SECONDS and not fact.is_retired:
+        is_shown, state = fact.shows(world.client.but(via=node, needs_current=True), floor)
+        if not is_shown and state is not None and fact.is_read_at_once:
+            world.report_loss(fact, state, f"{node} shows {state!r} instead of {fact.states[floor]!r}, and claims to be current")
+
+
 def read_at_random(world):
     """Runs all the time. A linearizable read shows every acknowledged change of a secret, and any read shows only what was written."""
     time.sleep(0.25)

@@ -17,6 +17,7 @@ class Answer:
     status: int = 0  # 0 if no answer came
     code: str = ""  # the code of an error
     members: dict = dataclasses.field(default_factory=dict)  # for the Query protocol, the leaves of the XML
+    is_behind: bool = False  # the answer says that its region is not current
     region: str | None = None  # the region that has answered, to which the node may have forwarded the request
 
     @property
@@ -47,7 +48,7 @@ def exchange(deployment, node, timeout, **request):
         return Answer(node)
     members = dict(re.findall(r"<(\w+)>([^<]*)</\1>", answer.body.decode())) if answer.body.startswith(b"<") else answer.json
     return Answer(node, answer.status, "" if answer.status == 200 else members.get("Code") or answer.code, members,
-                  answer.headers.get("x-redoubt-region", deployment.region_of(node)))
+                  "x-redoubt-behind-ms" in answer.headers, answer.headers.get("x-redoubt-region", deployment.region_of(node)))
 
 
 def passes(deployment, node, path):
@@ -55,19 +56,21 @@ def passes(deployment, node, path):
 
 
 class Balancer:
-    """One name for all members. It checks their readiness every second, as the manual advises."""
+    """One name for all members. It checks every second which nodes are current, or at least ready, as the manual advises."""
 
     def __init__(self, deployment):
         self.deployment = deployment
-        self.ready, self.n_requests = set(), 0
+        self.current, self.ready, self.n_requests = set(), set(), 0
 
     def check(self, node):
         while True:
-            (self.ready.add if passes(self.deployment, node, "/readyz") else self.ready.discard)(node)
+            (self.current.add if passes(self.deployment, node, "/readyz?current") else self.current.discard)(node)
+            (self.ready.add if node in self.current or passes(self.deployment, node, "/readyz") else self.ready.discard)(node)
             time.sleep(1)
 
     def choose(self):
-        nodes = [node for node in self.deployment.nodes_of(*self.deployment.members) if node in self.ready]
+        members = self.deployment.nodes_of(*self.deployment.members)
+        nodes = [node for node in members if node in self.current] or [node for node in members if node in self.ready]
         self.n_requests += self.deployment.plan.balancer == "round-robin"
         return nodes[self.n_requests % len(nodes)] if nodes else None
 
@@ -83,6 +86,7 @@ class Client:
     token: str | None = None
     via: str | None = None
     is_linearizable: bool = False
+    needs_current: bool = False  # an answer of a region that is not current counts as none
 
     def but(self, **changes):
         return dataclasses.replace(self, **changes)
@@ -101,4 +105,5 @@ class Client:
         headers |= {"X-Amz-Security-Token": self.token} if self.token else {}
         headers |= {"x-redoubt-consistency": "linearizable"} if self.is_linearizable else {}
         signer = wire.Signer(deployment, access_key=self.access_key, secret_key=self.secret_key, region=self.region, service=service)
-        return exchange(deployment, node, timeout, headers=signer.sign(headers=headers, body=body.encode()), body=body.encode())
+        answer = exchange(deployment, node, timeout, headers=signer.sign(headers=headers, body=body.encode()), body=body.encode())
+        return Answer(node) if answer.is_behind and self.needs_current else answer

@@ -37,6 +37,7 @@ class Fact:
         self.acknowledged = 0  # an index of `states`
         self.verified = 0  # the last state that all members have shown
         self.witnesses = {}  # each region, and the latest state that it has shown
+        self.promises = []  # pairs of a time and the oldest state that was allowed then
         self.n_tries = 0  # the tries that the last call took
         self.is_retired = False  # a fact that has been violated is not checked again
         world.facts.append(self)

@@ -20,11 +20,9 @@ class Known:
 
 # The first row that fits explains a violation, so the narrower rows come first.
 KNOWN = [
-    Known("not-current", "A member that is cut off does not tell balancers.",
-          "current", "", (14, 7)),
     Known("started-alone", "A region that has lost its group, and starts without reaching any member, serves clients as if it had no group. "
-          "Its tokens work nowhere else, and `status` does not report its lost changes of identities.",
-          "secret-kept identity-kept token status", "started-alone !unanswered", (1130,)),
+          "Its tokens work nowhere else.",
+          "secret-kept identity-kept token", "started-alone !unanswered", (1130,)),
     Known("no-home", "A member that is rebuilt while the home of the identities is lost refuses all users until somebody moves the home.",
           "identity-kept", "refused before-group first-home-removed !automatic", (464,)),
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",

@@ -146,6 +146,7 @@ class World:
         if self.plan.widens and self.plan.prefix:
             self.spawn(workloads.widening, self)
         self.spawn(checks.read_at_random, self)
+        self.spawn(checks.check_lag, self)
         self.nemesis.last_change = time.monotonic()
         self.check()
         time.sleep(self.nemesis_rng.uniform(0, 6))

@@ -122,7 +122,7 @@ static enum errc judge(struct vault_client *client, const struct vault_read *rea
     if (answer->status == 200) {
         return OK;
     }
-    attempt->pause_ms = strtoul(answer->asked, NULL, 10) * 1000;
+    attempt->pause_ms = strtoul(answer->asked[0], NULL, 10) * 1000;
     find_words(&answer->body, client->place->token, words);
     return err_set(err, meaning->code, "%s: Vault says %ld, %s", read->path, answer->status,
                    words[0] != '\0' ? words : meaning->sentence);
@@ -138,7 +138,7 @@ static enum errc call(struct vault_client *client, const struct vault_read *read
         .ca = client->place->ca,
         .timeout_ms = LIMIT_VAULT_CALL_MS,
         .is_cancelled = client->is_cancelled,
-        .asked = "Retry-After",
+        .asked = {"Retry-After"},
         .connections = client->connections,
         .tls = &client->place->tls,
         .proxy = client->place->proxy.name[0] != '\0' ? &client->place->proxy : NULL};

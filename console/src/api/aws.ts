@@ -19,8 +19,17 @@ export interface Key {
 
 /** An error response from the server. */
 export class Refusal extends Error {
-  /** `isOutcomeUnknown` is true if an administrative change may have been made in spite of the error. */
-  constructor(readonly code: string, message: string, readonly status: number, readonly isOutcomeUnknown = false) {
+  /**
+   * `isOutcomeUnknown` is true if an administrative change may have been made in spite of the error. `reachableRegion` names a region that
+   * answers, if the request's own region is lost.
+   */
+  constructor(
+    readonly code: string,
+    message: string,
+    readonly status: number,
+    readonly isOutcomeUnknown = false,
+    readonly reachableRegion?: string,
+  ) {
     super(message);
   }
 }
@@ -124,7 +133,7 @@ async function send(headers: Record<string, string>, body: string, signal?: Abor
     ? "This region runs an older release, or has turned signed administration off."
     : `The server answered with the HTTP status ${String(response.status)}.`;
   const message = error["Message"] ?? error["message"] ?? fallback;
-  throw new Refusal(code, message, response.status, error["error"] === "outcome_unknown");
+  throw new Refusal(code, message, response.status, error["error"] === "outcome_unknown", error["reachable_region"]);
 }
 
 /** Learns the outcome of every signed request. `error` is null after a success. */

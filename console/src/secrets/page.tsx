@@ -1,6 +1,7 @@
 // The list of a region's secrets. The server filters, sorts and counts, so the page holds one page of rows however many there are.
 import { Plus, RotateCw } from "lucide-preact";
 import { Button, ErrorBox, LinkButton, Loading, PageHeader } from "../design";
+import { LostRegionNotice } from "../session/any_region";
 import { useMay } from "../session/rights";
 import { href } from "../shell/route";
 import { isUnfiltered, NothingFound, OpenByName } from "./empty";
@@ -63,6 +64,7 @@ export function SecretsPage() {
         actions={newSecret}
         {...(isInFolder && { crumbs: crumbsAbove(view.folder) })}
       />
+      <LostRegionNotice error={query.error} />
       {access === "None" && <OpenByName />}
       {isBare && query.current !== null && <NothingFound view={view} listing={query.current} />}
       {access !== "None" && !isBare && (

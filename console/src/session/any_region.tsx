@@ -1,8 +1,9 @@
 // Administrative reads that must work while a region is lost. They are signed for a region that answers.
-import { useRef } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import { isTemporary, Refusal, withTimeout } from "../api/aws";
 import { type Query, useQuery } from "../api/hooks";
 import { Notice } from "../design";
+import { hrefWith, setParams, useRoute } from "../shell/route";
 import { useCall, useSession } from "./context";
 import { useRights } from "./rights";
 
@@ -103,6 +104,34 @@ export function OtherRegionNotice({ via }: { via: string }) {
   return via === region ? null : (
     <Notice tone="warn">
       {region} did not answer, so this page sends its requests to {via}.
+    </Notice>
+  );
+}
+
+/** Leaves a region that `error` reports as lost. If the person has chosen that region, it only offers a link to one that answers. */
+export function LostRegionNotice({ error }: { error: unknown }) {
+  const { region } = useSession();
+  const { params } = useRoute();
+  const reachable = error instanceof Refusal ? error.reachableRegion : undefined;
+  const isChosen = params.has("region");
+  const lost = params.get("lost");
+
+  useEffect(() => {
+    if (reachable !== undefined && !isChosen) {
+      setParams({ region: reachable, lost: region });
+    }
+  }, [reachable, isChosen]);
+
+  if (reachable !== undefined && isChosen) {
+    return (
+      <Notice tone="warn">
+        {region} does not answer. <a href={hrefWith({ region: reachable, lost: region })}>Continue in {reachable}</a>
+      </Notice>
+    );
+  }
+  return lost === null || lost === region || !/^[a-z]+(-[a-z]+)+-\d+$/.test(lost) ? null : (
+    <Notice tone="warn">
+      {lost} did not answer, so this page shows {region}. Secrets that only {lost} has are missing.
     </Notice>
   );
 }

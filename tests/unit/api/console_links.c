@@ -29,7 +29,7 @@ static void make(struct console_links *links, const char *grant, char link[CONSO
 
     buf_init(&text, 64);
     buf_append_str(&text, grant);
-    assert_int_equal(console_links_add(links, &text, link), OK);
+    assert_int_equal(console_links_add(links, "us-east-1", 7, &text, link), OK);
     buf_fini(&text);
 }
 

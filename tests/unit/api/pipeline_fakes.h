@@ -28,6 +28,7 @@
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/sign_in_calls.h"
+#include "api/status/currency_check.h"
 #include "api/status/overview_checks.h"
 #include "api/status/vitals.h"
 #include "api/watch_hub.h"
@@ -146,6 +147,11 @@ void exchange_reply(struct exchange *exchange, const struct http_response *respo
          response->headers != NULL ? strlen(response->headers) : 0);
     keep(exchange->body, sizeof(exchange->body), response->body, response->body_len);
     http_request_fini(&exchange->request); /* as the listener does: gone with the reply */
+}
+bool exchange_is_balanced(const struct exchange *exchange) {
+    return false;
+}
+void exchange_close_after(struct exchange *exchange) {
 }
 void exchange_reply_raw(struct exchange *exchange, const uint8_t *data, size_t len) {
     exchange->replies++;
@@ -314,6 +320,9 @@ void key_uses_store_handle(struct exchange *exchange, const struct service *at) 
     fail();
 }
 void primaries_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+void currency_handle(struct exchange *exchange, const struct service *service) {
     fail();
 }
 void probe_handle(struct exchange *exchange, const struct service *at) {

@@ -22,7 +22,7 @@ static int member(void **state) {
 
     group_monitor_free(service.group_monitor);
     (void)following(state);
-    service.group_monitor = group_monitor_new(NULL);
+    service.group_monitor = group_monitor_new(NULL, NULL);
     config.acks_majority = true;
     redoubt__group_receipt__init(&receipt);
     redoubt__group_peer__init(&peer);

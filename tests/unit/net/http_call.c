@@ -39,13 +39,13 @@ static enum errc post(struct http_call call, size_t room) {
 static void test_a_post(void **state) {
     static const char *const headers[] = {"Content-Type: application/json", "X-One: 1", NULL};
     const struct http_call call = {
-        .headers = headers, .body = "{\"a\":1}", .len = 7, .asked = "x-wanted"};
+        .headers = headers, .body = "{\"a\":1}", .len = 7, .asked = {"x-wanted"}};
     char *request;
 
     plain_answer(server, PLAIN_ANSWER("404", "X-Wanted: this\r\n", "0123456789"));
     assert_int_equal(post(call, 4), OK);
     assert_int_equal(answer.status, 404);
-    assert_string_equal(answer.asked, "this");
+    assert_string_equal(answer.asked[0], "this");
     assert_int_equal(answer.body.len, 4); /* and the rest is passed over */
     assert_memory_equal(answer.body.data, "0123", 4);
     request = plain_request(server, 1);
@@ -57,7 +57,7 @@ static void test_a_post(void **state) {
     free(request);
     plain_answer(server, PLAIN_ANSWER("200", "", ""));
     assert_int_equal(post(call, 4), OK);
-    assert_string_equal(answer.asked, "");
+    assert_string_equal(answer.asked[0], "");
     assert_int_equal(answer.body.len, 0);
 }
 

@@ -29,7 +29,7 @@ async function failOver(t, page, target) {
 async function loseRegionOfSignIn(t, fault) {
   t.allow(LOST_REGION);
   await createGroup(t, EUROPE);
-  const user = await t.user({ Action: "redoubt:*" });
+  const user = await t.user({ Action: ["redoubt:*", "secretsmanager:*"] });
   const page = await t.newPage();
   await page.goto(`${t.regions.origin}/console/`);
   await page.getByText("Temporary credentials or another region").click();
@@ -41,6 +41,10 @@ async function loseRegionOfSignIn(t, fault) {
   await page.getByText(`${EUROPE} did not answer, so this page sends its requests to`).waitFor();
   await card(page, EUROPE).getByText("Unreachable").waitFor();
   await failOver(t, page, WEST);
+  await open(page, "Secrets");
+  await page.getByText(`${EUROPE} did not answer, so this page shows ${EAST}`).waitFor();
+  await page.getByRole("link", { name: "orders/db" }).click();
+  await page.locator(".code-block pre").getByText(new RegExp(`--endpoint ${t.regions.origin},http`)).waitFor();
 }
 
 slowTest("the region of the sign-in is gone", { regions: {} }, (t) => loseRegionOfSignIn(t, "kill"));

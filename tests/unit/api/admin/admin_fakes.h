@@ -89,6 +89,11 @@ void exchange_reply(struct exchange *exchange, const struct http_response *respo
     exchange->body[response->body_len] = '\0';
     http_request_fini(&exchange->request);
 }
+bool exchange_is_balanced(const struct exchange *exchange) {
+    return false;
+}
+void exchange_close_after(struct exchange *exchange) {
+}
 void exchange_reply_raw(struct exchange *exchange, const uint8_t *data, size_t len) {
     fail();
 }

@@ -456,6 +456,7 @@ static const struct pinned_op {
     {"ImportSecrets", "POST /v1/secrets/import", "{account:s,document:s!,how:s,force:b}", NULL},
     {"CreateConsoleLink", "POST /v1/console/link", "{}", "{link:s,expires_ms:n}"},
     {"ConsoleLogin", "POST /console/session", "{token:s}", NULL},
+    {"RedeemConsoleLink", "POST /v1/console/redeem", "{token:s}", NULL},
     {"StartConsoleSignIn", "POST /console/sign-in/start",
      "{issuer:s,account:s,redirect_uri:s,scope_refusals:n}",
      "{url:s,ticket:s,has_optional_scopes:b}"},

@@ -12,6 +12,7 @@
 #include "api/peer/snapshot_endpoint.h"
 #include "api/peer/touch_endpoint.h"
 #include "api/request_state.h"
+#include "api/status/currency_check.h"
 #include "api/status/overview_checks.h"
 #include "api/status/vitals.h"
 #include "tests/unit/support/admin_ops_fake.h"
@@ -104,6 +105,9 @@ void touch_handle(struct exchange *exchange, const struct service *service) {
 void primaries_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
+void currency_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
 void vitals_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
@@ -167,6 +171,8 @@ static const struct expected {
     {"POST", "/v1/machines/revoke", true, false, false},
     /* A region that shares the identities learns the URLs at which clients reach the nodes. */
     {"POST", "/v1/endpoints", true, false, false},
+    /* The caller must know the link, with which it could sign in anyway. */
+    {"POST", "/v1/console/redeem", true, false, false},
     /* A new Redoubt region under a new name, which still needs a certificate of the authority. Only
        where the settings share the identities, as above. */
     {"POST", "/v1/regions/introduce", true, false, false},
@@ -188,7 +194,7 @@ static const struct expected {
     {"POST", "/v1/keys/copies", true, false, false},
     /* Any peer learns the time, and whether this node is ready. */
     {"POST", "/v1/vitals", true, true, false},
-    /* A member learns this region's opinion about the primaries of their automatic groups. */
+    /* A member learns this region's opinion about the primaries of their groups. */
     {"POST", "/v1/groups/probe", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */
     {"POST", "/v1/identities/secrets", true, false, false},
@@ -211,6 +217,7 @@ static const struct expected {
     /* Speaks for any region, so it must not be for another one. */
     {"POST", "/v1/replicate/for", false, true, false},
     {"POST", "/v1/groups/probe/for", false, true, false},
+    {"POST", "/v1/groups/verdict", false, true, false},
     {"POST", "/v1/touch", false, true, false},
     {"POST", "/v1/clock", false, true, false},
     /* The whole state. */

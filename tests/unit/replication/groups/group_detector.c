@@ -190,12 +190,19 @@ static int tear_down(void **state) {
     return 0;
 }
 
-static void test_other_groups_cost_nothing(void **state) {
-    create_group(false);
+static void test_a_region_without_groups_costs_nothing(void **state) {
     run(5000);
     assert_int_equal(t.n_calls + t.n_proposals + t.n_records, 0);
     assert_true(group_detector_tick(t.detector, &t.node, false) >= 10 * 1000);
     assert_int_equal(status_for(WEST), 403);
+}
+
+static void test_a_manual_group_is_probed_too(void **state) {
+    create_group(false);
+    run(5000);
+    assert_true(t.n_calls > 0);
+    assert_int_equal(t.n_proposals + t.n_records, 0);
+    assert_int_equal(status_for(WEST), 200);
 }
 
 static void test_only_a_member_gets_an_opinion(void **state) {
@@ -300,7 +307,9 @@ static void test_the_latest_takeovers_wait_for_the_trail(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_other_groups_cost_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_region_without_groups_costs_nothing, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_manual_group_is_probed_too, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_only_a_member_gets_an_opinion, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_node_that_cannot_serve_has_no_opinion, set_up,
                                         tear_down),

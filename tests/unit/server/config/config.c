@@ -187,7 +187,7 @@ static void test_doors_of_clients(void **state) {
             assert_non_null(strstr(err.message, rows[i].why));
             continue;
         }
-        assert_false(config->api_tls_1_2);
+        assert_true(config->api_tls_1_2);
         assert_false(config->api_client_optional);
         config_free(config);
     }
