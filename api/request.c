@@ -185,8 +185,11 @@ static void send_response(const struct request *request, struct exchange *exchan
 
     response->is_behind = request->code == ERR_NOT_CURRENT || !currency_holds(service->currency);
     response->behind_ms = response->is_behind ? currency_age_ms(service->currency) : 0;
-    if (response->is_behind && response->status >= 500 && request->from == FROM_CLIENT) {
-        exchange_close_after(exchange); /* a balancer then sends the retry to another member */
+    /* A balancer then sends the retry to another member. Under overload, more handshakes would
+     * hurt. */
+    if (response->is_behind && response->status >= 500 && request->code != ERR_BUSY &&
+        request->from == FROM_CLIENT) {
+        exchange_close_after(exchange);
     }
     response_send(exchange, request->from != FROM_CLIENT, service->world, response);
 }

@@ -168,7 +168,11 @@ static enum errc redeem_at(struct task *task, const char *region, uint64_t node)
                                    .in = task->in,
                                    .timeout_ms = region != NULL ? 2 * REDEEM_MS : REDEEM_MS};
 
-    return task_call(task, &spec, take_redeemed);
+    task->call = task_call_new(task, &spec);
+    if (task->call != NULL) {
+        task->call->is_forward = true; /* anybody can cause it, so replication must go first */
+    }
+    return task_call_all(task, &task->call, 1, take_redeemed);
 }
 
 /* Only the node that has the browser's connection asks another region. The credentials work only

@@ -171,30 +171,37 @@ static void get_verdict(struct currency_checker *checker, uint64_t now_ms,
 /* --- this node's duties --- */
 
 /* A peer names this region's groups in the exchange that confirms the contact
- * (replication/groups/group_discovery.h). */
+ * (replication/groups/group_discovery.h). A new store counts as confirmed before any contact. */
+static bool has_heard(const struct view *view, const char *region) {
+    Redoubt__Contact *contact = NULL;
+    bool is_confirmed = false;
+    const bool is_read = view_contact(view, region, &contact) == OK && contact != NULL &&
+                         view_is_confirmed(view, region, &is_confirmed) == OK;
+
+    redoubt__contact__free_unpacked(contact, NULL);
+    return is_read && is_confirmed;
+}
+
 static bool is_unaware(struct currency_checker *checker, const struct view *view) {
     const struct service *service = checker->service;
-    char region[LIMIT_REGION_NAME + 1] = "", next[LIMIT_REGION_NAME + 1];
+    char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1];
     bool has_peer = false;
+    unsigned level = 0;
 
-    while (service->identity_home != NULL && service->regions != NULL && !checker->has_heard_peer) {
-        Redoubt__Contact *contact = NULL;
-
-        peer_regions_next(service->regions, region, next);
-        if (next[0] == '\0') {
-            return has_peer;
-        }
-        (void)snprintf(region, sizeof(region), "%s", next);
-        has_peer = has_peer || peer_regions_trust(service->regions, region);
-        if (checker->is_ready && peer_regions_trust(service->regions, region)) {
-            if (view_contact(view, region, &contact) != OK || contact == NULL ||
-                view_is_confirmed(view, region, &checker->has_heard_peer) != OK) {
-                checker->has_heard_peer = false;
-            }
-        }
-        redoubt__contact__free_unpacked(contact, NULL);
+    if (checker->has_heard_peer || service->identity_home == NULL || service->regions == NULL ||
+        (view_level(view, &level) == OK && level > 0 && level < LEVEL_OF_GROUPS)) {
+        return false;
     }
-    return false;
+    do {
+        memcpy(after, region, sizeof(after));
+        peer_regions_next(service->regions, after, region);
+        if (region[0] != '\0' && peer_regions_trust(service->regions, region) &&
+            !peer_regions_is_paused(service->regions, region)) {
+            has_peer = true;
+            checker->has_heard_peer = checker->is_ready && has_heard(view, region);
+        }
+    } while (region[0] != '\0' && !checker->has_heard_peer);
+    return has_peer && !checker->has_heard_peer;
 }
 
 static enum errc find_duties(struct currency_checker *checker, struct currency_duties *ret) {
