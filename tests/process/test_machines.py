@@ -1,12 +1,14 @@
 """Enrolment, renewal and revocation of machines (docs/machines.md)."""
 import base64
 import concurrent.futures
+import contextlib
 import datetime
 import itertools
 import json
 import os
 import resource
 import shutil
+import socket
 import subprocess
 import textwrap
 
@@ -19,6 +21,7 @@ from certificates import Certificate, rsa_key, send, trust_policy
 from cluster import BINARY
 from enrolment import Host, invite, parts_of, public_key
 from pytest_redoubt import Redoubt
+from timing import within
 
 EAST, WEST = "us-east-1", "eu-west-1"
 NUMBERS = itertools.count()
@@ -315,6 +318,17 @@ def test_renewal_and_sessions_need_no_home(site, tmp_path):
     finally:
         site.instance.start(EAST)
     assert host.post("/sessions")[0] == 201
+
+
+def test_silent_nodes_delay_a_program_only_briefly(site, tmp_path):
+    host = site.enrolled(tmp_path)
+    with contextlib.ExitStack() as stack:
+        silent = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(3)]
+        host.set_endpoints(*(f"{EAST}=http://127.0.0.1:{server.getsockname()[1]}" for server in silent), *host.settings()["endpoints"])
+        with within(3, "the start"):
+            assert host.run("run", "--env", "PW=app/db", "--", "printenv", "PW") == "password\n"
+        with within(3, "the session"):
+            assert host.credentials()["SessionToken"]
 
 
 def test_a_renewal_updates_the_endpoints(site, tmp_path):
