@@ -17,8 +17,8 @@ from cluster import REGIONS, Cluster, eventually
 from groups import EAST, EUROPE, WEST
 from databases import free_port
 from test_agent import Agent
-from test_group_automatic import NAME, deployment
-from test_one_name import BEHIND, cut_off, environment, lose_the_primary_beside_a_lagging_member
+from test_group_automatic import NAME
+from test_one_name import BEHIND, cut_off, deployment, environment, lose_the_primary_beside_a_lagging_member, wait_protected
 from test_tls_clients import TlsCluster
 from timing import assert_duration
 
@@ -53,6 +53,7 @@ class Balanced(TlsCluster):
 def balanced(kind):
     with Balanced(kind) as cluster:
         groups.create(cluster.start(), options=("--acks", "majority", "--automatic"))
+        wait_protected(cluster)
         with cluster.balancer():
             cluster.sdk().create_secret(Name=NAME, SecretString="first")
             yield cluster
@@ -111,11 +112,11 @@ def test_a_shipped_configuration(kind):
                 client.put_secret_value(SecretId=NAME, SecretString=str(number))
                 longest = max(longest, time.monotonic() - began)
             assert all(deactivation.result() for deactivation in deactivations)
-        iam = cluster.client(WEST, service="iam")
-        eventually(lambda: {row["Status"] for user in ("ann", "bob") for row in iam.list_access_keys(UserName=user)["AccessKeyMetadata"]}
-                   == {"Inactive"}, seconds=10, what="the deactivations in a current member")
         assert_duration(longest, 5, "the slowest write")
         eventually(lambda: {read().json.get("SecretString") for _ in range(6)} == {"5"}, seconds=10, what="only current members answer")
+        iam = cluster.sdk("iam")
+        eventually(lambda: {row["Status"] for user in ("ann", "bob") for row in iam.list_access_keys(UserName=user)["AccessKeyMetadata"]}
+                   == {"Inactive"}, seconds=10, what="the deactivations in a current member")
         cluster.kill(WEST)
         cluster.kill(EAST)
         eventually(lambda: BEHIND in clients[0].describe_secret(SecretId=NAME)["ResponseMetadata"]["HTTPHeaders"])
@@ -155,9 +156,11 @@ def test_only_listed_balancers_name_the_client():
 
 def test_the_agent_restarts_no_unit_with_an_older_value():
     with deployment() as cluster, Agent(environment(cluster, EAST), "--endpoint", environment(cluster, EAST, EUROPE)["REDOUBT_ENDPOINTS"]) as agent:
+        cluster.client(EAST, via=EUROPE).create_secret(Name="app/other", SecretString="other")
         assert agent.load("web.service", "app~db") == [b"first"]
         lose_the_primary_beside_a_lagging_member(
             cluster, lambda value: agent.restarts("web.service") and agent.load("web.service", "app~db") == [value.encode()])
+        assert agent.load("new.service", "app~other") == [b"other"]  # a new watch makes the agent check all units
         agent.logs("older version")
         assert agent.restarts("web.service") == 1
         assert agent.load("other.service", "app~db") == [b"first"], "a unit can start in the last living region"

@@ -20,13 +20,33 @@ import wire
 from app_commands import refusal, run, without
 from cluster import BINARY, Cluster, eventually
 from groups import EAST, EUROPE, GROUP, WEST
-from test_group_automatic import NAME, both_ways, deployment, links, write
+from test_group_automatic import NAME, both_ways, links, write
+from test_group_automatic import deployment as new_deployment
+from test_group_home import IDENTITIES, settle
 from timing import within
 
 BEHIND = "x-redoubt-behind-ms"
 PRINTS_VALUE = "import os; print(os.environ['PW'], flush=True); os.read(0, 1)"
 
 pytestmark = pytest.mark.simulated
+
+
+@contextlib.contextmanager
+def deployment(**options):
+    """Yields three current members of an automatic group, after the identities have got the same protection."""
+    with new_deployment(**options) as cluster:
+        wait_protected(cluster)
+        wait_current(cluster)
+        yield cluster
+
+
+def wait_protected(cluster):
+    def is_protected():
+        group = groups.show(cluster, EAST, IDENTITIES)
+        return group["automatic"] and len(group["members"]) == len(cluster.regions)
+    settle(cluster, EAST)
+    eventually(is_protected, every=0.1)
+    settle(cluster, EAST)
 
 
 def is_current(cluster, node, query="current"):
@@ -38,9 +58,6 @@ def current_nodes(cluster, *names):
 
 
 def wait_current(cluster, *names):
-    """Without names, it also waits until the identities have their group."""
-    if not names:
-        cluster.wait_idle()
     eventually(lambda: current_nodes(cluster) == cluster.nodes_of(*names), every=0.1, what=f"exactly {names or 'all nodes'} are current")
 
 
@@ -174,7 +191,6 @@ def test_a_member_that_is_not_current_ends_its_connections():
 @pytest.mark.parametrize("fault", ["kill", "cut", "no quorum", "switchover"])
 def test_the_other_members_stay_current_during_a_failover(fault):
     with deployment(nodes=3) as cluster:
-        wait_current(cluster)
         if fault == "cut":
             cut_off(cluster, EAST)
         elif fault == "switchover":
@@ -194,6 +210,7 @@ def test_a_minority_around_the_primary_is_not_current():
             config.write_text(config.read_text().replace("[node]", "[node]\nfaults = true"))
         groups.create(cluster.start())
         cluster.client(EAST).create_secret(Name=NAME, SecretString="first")
+        settle(cluster, EAST)
         wait_current(cluster)
         with within(7, "the verdict"):
             cluster.spoil(links(*both_ways(*((near, far) for near in regions[:2] for far in regions[2:])), cut=True))
@@ -204,7 +221,6 @@ def test_a_minority_around_the_primary_is_not_current():
 
 def test_a_member_that_lacks_changes_is_not_current():
     with deployment() as cluster:
-        wait_current(cluster)
         assert groups.run(cluster, EAST, "region", "pause", EUROPE).returncode == 0
         time.sleep(5)
         assert is_current(cluster, EUROPE)
@@ -261,7 +277,6 @@ def test_a_program_behind_a_balancer_follows_a_rollback_and_nothing_older(lost):
 
 def lose_the_primary_beside_a_lagging_member(cluster, has_arrived):
     """The clients turn to EUROPE next, which counts as current for a moment, and lacks the value."""
-    wait_current(cluster)
     assert groups.run(cluster, EAST, "region", "pause", EUROPE).returncode == 0
     value = write(cluster, EAST)
     eventually(lambda: has_arrived(value), every=0.02)
@@ -322,7 +337,6 @@ def test_a_watcher_finds_a_short_idle_timeout():
 
 def test_silent_nodes_do_not_each_cost_a_timeout():
     with deployment(nodes=3) as cluster:
-        wait_current(cluster)
         cluster.pause(EAST)
         write(cluster, WEST)
         with within(2, "the read"):

@@ -41,6 +41,7 @@ async function loseRegionOfSignIn(t, fault) {
   await page.getByText(`${EUROPE} did not answer, so this page sends its requests to`).waitFor();
   await card(page, EUROPE).getByText("Unreachable").waitFor();
   await failOver(t, page, WEST);
+  await page.keyboard.press("Escape");
   await open(page, "Secrets");
   await page.getByText(`${EUROPE} did not answer, so this page shows ${EAST}`).waitFor();
   await page.getByRole("link", { name: "orders/db" }).click();
