@@ -112,7 +112,7 @@ def test_a_shipped_configuration(kind):
                 client.put_secret_value(SecretId=NAME, SecretString=str(number))
                 longest = max(longest, time.monotonic() - began)
             assert all(deactivation.result() for deactivation in deactivations)
-        assert_duration(longest, 5, "the slowest write")
+        assert_duration(longest, 8, "the slowest write")  # boto3 can pause for 3 s in its first two retries
         eventually(lambda: {read().json.get("SecretString") for _ in range(6)} == {"5"}, seconds=10, what="only current members answer")
         iam = cluster.sdk("iam")
         eventually(lambda: {row["Status"] for user in ("ann", "bob") for row in iam.list_access_keys(UserName=user)["AccessKeyMetadata"]}

@@ -60,8 +60,8 @@ def test_what_nobody_signed_does_not_fill_the_log(fresh):
                b"Content-Type: application/x-amz-json-1.1\r\nX-Amz-Date: 20260115T120000Z\r\n"
                b"Authorization: AWS4-HMAC-SHA256 Credential=AKIANOBODY/20260115/eu-west-1/secretsmanager/aws4_request, "
                b"SignedHeaders=host, Signature=" + b"0" * 64 + b"\r\nContent-Length: 2\r\n\r\n{}")
-    with socket.create_connection(address(fresh, "us-east-1"), timeout=30) as s:
-        for _ in range(50):
+    for _ in range(50):
+        with socket.create_connection(address(fresh, "us-east-1"), timeout=30) as s:
             s.sendall(request)
             answer = s.recv(65536)
             assert answer.startswith(b"HTTP/1.1 503") and b"ServiceUnavailable" in answer

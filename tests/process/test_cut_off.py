@@ -126,17 +126,25 @@ def test_healed_node_is_soon_back(cluster, role):
     assert_duration(took, BACK_SECONDS, f"the return of the {role}")
 
 
-def test_unknown_outcome_does_not_change_later(cluster):
-    """What a node that was cut off still had to pass on is not done when the way is open again: its client has gone on, and may have undone it."""
+def write_into_a_cut(cluster, name):
+    """Writes at a follower that has just been cut off, ends the cut, and returns the error's text."""
     wait_whole(cluster)
     leader = cluster.wait_leader(REGION)
     node = next(n for n in cluster.nodes_of() if n != leader)
-    here, there = cluster.client(REGION, via=node), cluster.client(REGION, via=leader)
-    write(here)  # so that there is a connection
+    client = cluster.client(REGION, via=node)
+    write(client)  # so that there is a connection
     cut_off(cluster, node)
-    with pytest.raises(here.exceptions.ClientError, match="outcome of the request is not known"):
-        here.create_secret(Name="late", SecretString="x")
+    with pytest.raises(client.exceptions.ClientError) as failure:
+        client.create_secret(Name=name, SecretString="x")
     cluster.network.heal()
+    return str(failure.value)
+
+
+def test_unknown_outcome_does_not_change_later(cluster):
+    """What a node that was cut off still had to pass on is not done when the way is open again: its client has gone on, and may have undone it."""
+    # A follower that finds no open connection to its leader sends nothing, and refuses the write for lack of a quorum.
+    assert any("outcome of the request is not known" in write_into_a_cut(cluster, "late") for _ in range(3))
+    there = cluster.client(REGION, via=cluster.wait_leader(REGION))
     end = time.monotonic() + RESENT_SECONDS
     while time.monotonic() < end:
         with pytest.raises(there.exceptions.ResourceNotFoundException):
