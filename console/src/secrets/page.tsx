@@ -64,7 +64,7 @@ export function SecretsPage() {
         actions={newSecret}
         {...(isInFolder && { crumbs: crumbsAbove(view.folder) })}
       />
-      <LostRegionNotice error={query.error} />
+      <LostRegionNotice error={query.error} isWaiting={query.current === null} />
       {access === "None" && <OpenByName />}
       {isBare && query.current !== null && <NothingFound view={view} listing={query.current} />}
       {access !== "None" && !isBare && (

@@ -2,6 +2,7 @@
 import { useEffect, useRef } from "preact/hooks";
 import { isTemporary, Refusal, withTimeout } from "../api/aws";
 import { type Query, useQuery } from "../api/hooks";
+import { sleep } from "../api/sleep";
 import { Notice } from "../design";
 import { hrefWith, setParams, useRoute } from "../shell/route";
 import { useCall, useSession } from "./context";
@@ -108,11 +109,31 @@ export function OtherRegionNotice({ via }: { via: string }) {
   );
 }
 
-/** Leaves a region that `error` reports as lost. If the person has chosen that region, it only offers a link to one that answers. */
-export function LostRegionNotice({ error }: { error: unknown }) {
+interface Outcome {
+  error: unknown;
+  isWaiting: boolean;
+}
+
+/** Returns a region that answers while the selected one does not. A refusal names it. If no answer arrives, the regions are asked in turn. */
+function useReachableRegion({ error, isWaiting }: Outcome): string | undefined {
+  const { region, regions } = useSession();
+  const call = useCall();
+  const input = { Checks: [{ Action: "secretsmanager:ListSecrets", Resource: "*" }] };
+  const ask: Read<unknown> = (one, signal) => call("secretsmanager.CheckAccess", input, { region: one, signal: withTimeout(signal, TIMEOUT_MS) });
+  const search = async (signal: AbortSignal) => {
+    await sleep(error === null ? NEXT_REGION_MS : 0);
+    return firstAnswer(() => [region, ...regions], ask, signal);
+  };
+  const enabled = error === null ? isWaiting : !(error instanceof Refusal);
+  const found = useQuery(search, [region, regions.length, error, enabled], { enabled }).value?.region;
+  return error instanceof Refusal ? error.reachableRegion : found === region ? undefined : found;
+}
+
+/** Leaves a region that is lost, judging by the outcome of a request. If the person has chosen that region, it only offers a link. */
+export function LostRegionNotice(outcome: Outcome) {
   const { region } = useSession();
   const { params } = useRoute();
-  const reachable = error instanceof Refusal ? error.reachableRegion : undefined;
+  const reachable = useReachableRegion(outcome);
   const isChosen = params.has("region");
   const lost = params.get("lost");
 

@@ -45,11 +45,29 @@ async function loseRegionOfSignIn(t, fault) {
   await open(page, "Secrets");
   await page.getByText(`${EUROPE} did not answer, so this page shows ${EAST}`).waitFor();
   await page.getByRole("link", { name: "orders/db" }).click();
-  await page.locator(".code-block pre").getByText(new RegExp(`--endpoint ${t.regions.origin},http`)).waitFor();
+  await page.locator(".code-block pre").getByText(`--region ${EAST}`).waitFor();
 }
 
 slowTest("the region of the sign-in is gone", { regions: {} }, (t) => loseRegionOfSignIn(t, "kill"));
 slowTest("the region of the sign-in hangs", { regions: {} }, (t) => loseRegionOfSignIn(t, "pause"));
+
+slowTest("the command for a secret names the nodes of all regions", { regions: { isTestMode: false } }, async (t) => {
+  await t.api.secrets("CreateSecret", { Name: "orders/db", SecretString: "first" });
+  const page = await t.signIn({ route: "secrets" });
+  await page.getByRole("link", { name: "orders/db" }).click();
+  const command = await page.locator(".code-block pre").getByText(`--endpoint ${t.regions.origin},http`).textContent();
+  assert.deepEqual(/--endpoint (\S+)/.exec(command)[1].split(",").sort(), Object.values(t.regions.address.endpoints).sort());
+});
+
+slowTest("the list of secrets offers another region while the chosen one hangs", { regions: { isTestMode: false } }, async (t) => {
+  t.allow(LOST_REGION);
+  await createGroup(t, EAST);
+  const page = await t.signIn({ route: "secrets" });
+  await t.api.admin("InjectFault", { how: `pause ${EUROPE}` });
+  await page.evaluate((hash) => (location.hash = hash), `secrets?region=${EUROPE}`);
+  await page.getByRole("link", { name: `Continue in ${EAST}` }).click();
+  await page.getByRole("link", { name: "orders/db" }).waitFor();
+});
 
 slowTest("the page's own region, which is the home of the identities, has no quorum", { regions: { nodes: 3 } }, async (t) => {
   t.allow(LOST_REGION);
