@@ -194,6 +194,12 @@ static void send_response(const struct request *request, struct exchange *exchan
     response_send(exchange, request->from != FROM_CLIENT, service->world, response);
 }
 
+/* The signed region is also lost if this region has tried in vain to stand in for it. */
+static bool has_lost_region(const struct request *request) {
+    return request->has_lost_region ||
+           (request->code == ERR_REGION_UNREACHABLE && request->has_asked_member);
+}
+
 static void send_error(struct request *request, struct exchange *exchange) {
     const char *message;
     enum errc code = request_public_error(request, &message);
@@ -231,7 +237,7 @@ static void send_error(struct request *request, struct exchange *exchange) {
         request->body.len--; /* the closing brace */
         buf_printf(&request->body, ",\"error\":\"%s\"}", admin_error_name(request->code));
     }
-    if (request->has_lost_region && !aws_service_speaks_xml(service) && !request->body.failed) {
+    if (has_lost_region(request) && !aws_service_speaks_xml(service) && !request->body.failed) {
         request->body.len--;
         buf_printf(&request->body, ",\"" MEMBER_ALTERNATIVE "\":\"%s\"}", request->service->region);
     }
