@@ -145,6 +145,7 @@ def test_a_member_that_is_cut_off_says_so_and_refuses_writes(lost, nodes):
         iam.create_user(UserName="ann")
         key = iam.create_access_key(UserName="ann")["AccessKey"]["AccessKeyId"]
         eventually(lambda: iam.list_access_keys(UserName="ann")["AccessKeyMetadata"])
+        time.sleep(3)  # A member of a new group is current for this long even before it knows its lag.
         wait_current(cluster)
         assert BEHIND not in read(cluster, lost, x_redoubt_member="current").headers
         with within(4, "the verdict"):
