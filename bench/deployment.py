@@ -103,7 +103,8 @@ def finished(process: subprocess.Popen[str]) -> str:
 def begin(*generators: str) -> None:
     """Builds what is needed, and says what machine this is."""
     program = [] if os.environ.get("REDOUBT_BINARY") else ["redoubt"]
-    subprocess.run([ROOT / "scripts" / "build", *program, *generators], check=True, stdout=subprocess.DEVNULL)
+    if program or generators:
+        subprocess.run([ROOT / "scripts" / "build", *program, *generators], check=True, stdout=subprocess.DEVNULL)
     print(f"{os.cpu_count()} cores, load {os.getloadavg()[0]:.1f} before anything began, {time.strftime('%F')}")
 
 
