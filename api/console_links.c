@@ -47,7 +47,7 @@ void console_links_free(struct console_links *links) {
     wipe_free(links);
 }
 
-/* The other 160 bits of a link are random. */
+/* A link begins with its node's id and a hash of its region. The remaining 160 bits are random. */
 enum { NODE_BYTES = 8, REGION_BYTES = 4 };
 
 static void write_origin(const char *region, uint64_t node, uint8_t *out) {

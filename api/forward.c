@@ -129,10 +129,13 @@ static void answer_without_the_leader(struct request *request) {
 }
 
 static bool is_target_lost(const struct request *request) {
-    return is_to_primary(request) ? request_primary_is_lost(request)
-           : is_to_leader(request)
-               ? node_leader(request->service->node) != request->route.node
-               : currency_is_silent(request->service->currency, request->route.region);
+    if (is_to_primary(request)) {
+        return request_primary_is_lost(request);
+    }
+    if (is_to_leader(request)) {
+        return node_leader(request->service->node) != request->route.node;
+    }
+    return currency_is_silent(request->service->currency, request->route.region);
 }
 
 /* Runs periodically during a forwarded call, and cancels it if its target is silent, no longer the

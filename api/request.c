@@ -194,7 +194,8 @@ static void send_response(const struct request *request, struct exchange *exchan
     response_send(exchange, request->from != FROM_CLIENT, service->world, response);
 }
 
-/* The signed region is also lost if this region has tried in vain to stand in for it. */
+/* Returns true if the region that the client signed for is unreachable. This includes a request
+ * that this region then tried to answer in its place, and could not. */
 static bool has_lost_region(const struct request *request) {
     return request->has_lost_region ||
            (request->code == ERR_REGION_UNREACHABLE && request->has_asked_member);

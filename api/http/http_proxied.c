@@ -86,7 +86,8 @@ static unsigned read_u16(const uint8_t *at) {
     return (unsigned)at[0] << 8 | at[1];
 }
 
-/* Both addresses, and then both ports, follow the head. The extensions after them are skipped. */
+/* Version 2 is binary. Its 16 fixed bytes are followed by the source and destination addresses, the
+ * two ports, and optional extensions, which this function skips. */
 static enum proxy_header read_v2(const uint8_t *data, size_t len, size_t *ret_used,
                                  char remote[REMOTE_TEXT]) {
     if (len < V2_HEAD) {

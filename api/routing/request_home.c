@@ -195,9 +195,9 @@ bool request_retries_home(struct request *request) {
     return true;
 }
 
-/* The key still works in the members that the balancer prefers, and the client's retry reaches one
- * of them. A balancer that still calls a region long after it has ceased to be current has no
- * other. */
+/* A deactivation that only this region has stored leaves the key usable in the other members, so
+ * the client must retry through the balancer. The success stands if this region has not been
+ * current for several seconds, because a balancer that still uses it has no better member. */
 void request_doubt_deactivation(struct request *request) {
     const bool is_done =
         request->code == OK && (request->call == NULL || relayed(request, "HTTP/1.1 200 ") != NULL);

@@ -333,8 +333,9 @@ enum step_result request_confirm(struct request *request, enum errc code) {
     return request_next(request, AT_CONFIRM);
 }
 
-/* An administrator often acts right after a repair, before the probes have noticed it. The length
- * of a deactivation's wait tells request_doubt_deactivation its outcome. */
+/* Two kinds of request keep waiting while the group seems cut off. An administrator often acts
+ * right after a repair, before the probes have noticed it. A deactivation waits because
+ * request_doubt_deactivation takes a wait of full length for a missing confirmation. */
 static enum step_result await_tickets(struct request *request) {
     request->dependencies->wait.outlasts_cut = request->task != NULL || request->is_deactivation;
     waiter_majority(&request->waiter, &request->dependencies->wait,

@@ -29,7 +29,9 @@ enum errc request_refuse_cut_off(struct request *request) {
                    request->service->region);
 }
 
-/* The position is the state's ballot. A new term or incarnation alone reuses no stamp. */
+/* The position consists of the group's id, the epoch in which the secret was last changed, and that
+ * change's stamp in the log. The epoch's Raft term and incarnation are left out, because stamps are
+ * not reused when only these change. */
 enum errc request_find_position(struct request *request, const struct view *view) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     AUTO(group_log_release) Redoubt__GroupLog *log = NULL;

@@ -515,9 +515,8 @@ static void judge_secrets(struct judge *judge) {
                count_text(many, checks->ungrouped, "secret has", "secrets have"));
         ADVISE(judge,
                "If a failover has interrupted the creation or widening of the group, run `redoubt "
-               "switchover "
-               "--to %s --group GROUP`, and then `redoubt failover-group update GROUP` with its "
-               "prefix.",
+               "switchover --to %s --group GROUP`, and then `redoubt failover-group update GROUP` "
+               "with its prefix.",
                own);
     }
     if (checks->partly_locked > 0) {

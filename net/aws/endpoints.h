@@ -36,7 +36,7 @@ struct endpoints {
  * Returns ERR_INVALID_PARAMETER for an invalid entry, an empty list or too many entries. */
 MUSTCHECK enum errc endpoints_add(struct endpoints *endpoints, const char *text, struct err *err);
 
-/* The outcome of endpoint_probe. */
+/* Holds the results of one call of endpoint_probe, which may have run on another thread. */
 struct endpoint_report {
     enum errc code;
     bool is_ready;
@@ -80,7 +80,7 @@ MUSTCHECK enum errc endpoints_try(struct endpoints *endpoints,
  * response. A server that has no such path counts as ready. */
 MUSTCHECK enum errc endpoint_probe(struct endpoint *endpoint, const struct http_call *how,
                                    bool *ret_is_ready, struct err *err);
-/* Returns the attempt's report if it has one, and otherwise calls endpoint_probe. */
+/* Works like endpoint_probe, but sends nothing if this round has already probed the endpoint. */
 MUSTCHECK enum errc endpoint_check(const struct endpoint_attempt *attempt,
                                    const struct http_call *how, bool *ret_is_ready,
                                    struct err *err);

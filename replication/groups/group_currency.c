@@ -141,8 +141,9 @@ static void follow_heartbeats(struct currency_watch *watch, const struct group_s
     }
 }
 
-/* No write is acknowledged while a majority misses the primary, and another member is no better
- * than this one. Without this rule, all members would leave the balancer during a failover. */
+/* Returns true if a majority of the voters, and this region, have lost contact with the primary. No
+ * write is acknowledged then, so this member falls no further behind and stays current. Otherwise
+ * all members would leave the balancer during a failover. */
 static bool majority_misses_primary(const struct group_scene *scene,
                                     const Redoubt__GroupOpinion *own) {
     size_t n = group_has_voter(scene->group->config, scene->region) ? 1 : 0;

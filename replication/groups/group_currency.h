@@ -29,7 +29,7 @@ struct region_verdict {
     size_t n_silent;
 };
 
-/* The memory of one group between evaluations. It must be zeroed at first. */
+/* group_currency_evaluate keeps this state for each group between calls. It starts as all zero. */
 struct currency_watch {
     uint64_t began_ms;
     uint64_t served_ms;    /* when this region last heard of a primary that has a majority */

@@ -324,7 +324,8 @@ static enum errc read_response(struct calling *calling, const struct sending *se
     return err->code;
 }
 
-/* A node that fails also breaks its waits off, but not twice after the same time. */
+/* Detects a balancer's idle timeout. A node's failure also interrupts a long poll, so only two
+ * interruptions after about the same duration count. */
 static void note_broken_wait(struct app_client *client, uint64_t took_ms) {
     if (took_ms < BROKEN_ALIKE_MS) {
         return;
@@ -364,7 +365,8 @@ static enum errc post(struct calling *calling, const struct sending *sending,
     code =
         body != NULL ? signed_call(&call, &signer, &answer, err) : err_default(err, ERR_NO_MEMORY);
     *health_of(calling->client, sending->endpoint) = code == OK && answer.status < 500;
-    /* A balancer ends an idle request with a gateway's error, or closes the connection. */
+    /* If a long poll exceeds a balancer's idle timeout, the balancer answers 502 or 504, or closes
+     * the connection. */
     if (request->wait_ms > 0 &&
         (code == ERR_UNAVAILABLE || answer.status == 502 || answer.status == 504) &&
         (calling->is_cancelled == NULL || !atomic_load(calling->is_cancelled))) {

@@ -177,11 +177,12 @@ static enum errc describe_refusal(const struct server *server, const struct http
     static const char *const names[] = {"Message", "message", "reason"};
 
     if (server->has_lost_region) {
+        const char *other = alternative_in(response);
+
         return err_set(
             err, ERR_INVALID_REQUEST,
             "%s cannot be reached from %s. To run this command in %s instead, set AWS_REGION=%s",
-            server->region, alternative_in(response), alternative_in(response),
-            alternative_in(response));
+            server->region, other, other, other);
     }
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         if (member_text(response, names[i])[0] != '\0') {

@@ -13,7 +13,7 @@
 const char *signed_client_endpoint(void);
 /* Sets *ret to the region that the AWS CLI would use, in static memory. */
 MUSTCHECK enum errc signed_client_region(const char **ret, struct err *err);
-/* Signs all further requests for `region`. This changes the text of signed_client_region. */
+/* Signs all further requests for `region`. It overwrites the string from signed_client_region. */
 void signed_client_move(const char *region);
 /* Whether `place` is a URL or a list of endpoints rather than a path. */
 bool signed_client_is_for(const char *place);
