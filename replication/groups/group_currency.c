@@ -20,18 +20,18 @@ static bool is_within(const struct group_scene *scene, uint64_t then_ms, uint64_
 
 /* --- this region is the primary or the candidate --- */
 
-typedef uint64_t witness_time_fn(const struct group_scene *scene,
-                                 const struct group_witness *witness);
+typedef uint64_t sighting_time_fn(const struct group_scene *scene,
+                                  const struct group_sighting *other);
 
 /* Returns the latest time that a majority of the voters has reached, this region included. */
-static uint64_t majority_time(const struct group_scene *scene, witness_time_fn *time_of) {
+static uint64_t majority_time(const struct group_scene *scene, sighting_time_fn *time_of) {
     const size_t majority = group_majority(scene->group->config);
     uint64_t times[LIMIT_GROUP_MEMBERS], best_ms = majority <= 1 ? scene->now_ms : 0;
     size_t n = 0;
 
-    for (size_t i = 0; i < scene->n_witnesses; i++) {
-        if (group_has_voter(scene->group->config, scene->witnesses[i].region)) {
-            times[n++] = time_of(scene, &scene->witnesses[i]);
+    for (size_t i = 0; i < scene->n_others; i++) {
+        if (group_has_voter(scene->group->config, scene->others[i].region)) {
+            times[n++] = time_of(scene, &scene->others[i]);
         }
     }
     for (size_t i = 0; i < n; i++) {
@@ -45,31 +45,30 @@ static uint64_t majority_time(const struct group_scene *scene, witness_time_fn *
     return best_ms;
 }
 
-static uint64_t answered_time(const struct group_scene *scene,
-                              const struct group_witness *witness) {
-    return witness->contact.answered_ms;
+static uint64_t answered_time(const struct group_scene *scene, const struct group_sighting *other) {
+    return other->contact.answered_ms;
 }
 
 /* Release 0.3.0 has no opinion about a group without --automatic, so any answer of it counts. */
-static uint64_t support_time(const struct group_scene *scene, const struct group_witness *witness,
+static uint64_t support_time(const struct group_scene *scene, const struct group_sighting *other,
                              uint64_t time_ms) {
-    if (witness->is_absent) {
-        return witness->contact.answered_ms;
+    if (other->is_absent) {
+        return other->contact.answered_ms;
     }
-    return witness->opinion != NULL &&
-                   group_epochs_share_reign(witness->opinion->promised, scene->group->promised)
+    return other->opinion != NULL &&
+                   group_epochs_share_reign(other->opinion->promised, scene->group->promised)
                ? time_ms
                : 0;
 }
 
 static uint64_t support_heard_time(const struct group_scene *scene,
-                                   const struct group_witness *witness) {
-    return support_time(scene, witness, witness->heard_ms);
+                                   const struct group_sighting *other) {
+    return support_time(scene, other, other->heard_ms);
 }
 
 static uint64_t support_asked_time(const struct group_scene *scene,
-                                   const struct group_witness *witness) {
-    return support_time(scene, witness, witness->asked_ms);
+                                   const struct group_sighting *other) {
+    return support_time(scene, other, other->asked_ms);
 }
 
 static void lead(struct currency_watch *watch, const struct group_scene *scene,
@@ -109,7 +108,7 @@ static void check_target(struct currency_watch *watch, const struct group_scene 
 
 /* A target stays until it is reached. A member would never catch up with a target that moves. */
 static void follow(struct currency_watch *watch, const struct group_scene *scene,
-                   const struct group_witness *primary) {
+                   const struct group_sighting *primary) {
     const Redoubt__GroupOpinion *opinion = primary->opinion;
 
     check_target(watch, scene);
@@ -128,7 +127,7 @@ static void follow(struct currency_watch *watch, const struct group_scene *scene
     }
 }
 
-static bool is_former_release(const struct group_witness *primary) {
+static bool is_former_release(const struct group_sighting *primary) {
     return primary->opinion != NULL ? !primary->opinion->has_misses_primary : primary->is_absent;
 }
 
@@ -148,12 +147,12 @@ static bool majority_misses_primary(const struct group_scene *scene,
                                     const Redoubt__GroupOpinion *own) {
     size_t n = group_has_voter(scene->group->config, scene->region) ? 1 : 0;
 
-    for (size_t i = 0; i < scene->n_witnesses; i++) {
-        const struct group_witness *witness = &scene->witnesses[i];
-        const Redoubt__GroupOpinion *opinion = witness->opinion;
+    for (size_t i = 0; i < scene->n_others; i++) {
+        const struct group_sighting *other = &scene->others[i];
+        const Redoubt__GroupOpinion *opinion = other->opinion;
 
-        n += opinion != NULL && is_within(scene, witness->heard_ms, HEALTH_FRESH_MS) &&
-             group_has_voter(scene->group->config, witness->region) &&
+        n += opinion != NULL && is_within(scene, other->heard_ms, HEALTH_FRESH_MS) &&
+             group_has_voter(scene->group->config, other->region) &&
              (opinion->has_misses_primary
                   ? opinion->misses_primary
                   : opinion->duty != REDOUBT__GROUP_DUTY__GROUP_DUTY_PRIMARY);
@@ -162,7 +161,8 @@ static bool majority_misses_primary(const struct group_scene *scene,
 }
 
 /* Returns when a write could last have succeeded, as far as the network is concerned. */
-static uint64_t reached_time(const struct group_scene *scene, const struct group_witness *primary) {
+static uint64_t reached_time(const struct group_scene *scene,
+                             const struct group_sighting *primary) {
     if (strcmp(scene->group->promised->region, scene->region) == 0) {
         return scene->group->config->acks_majority ? majority_time(scene, answered_time)
                                                    : scene->now_ms;
@@ -180,7 +180,7 @@ struct group_verdict group_currency_evaluate(struct currency_watch *watch,
                                              const struct group_scene *scene,
                                              Redoubt__GroupOpinion *opinion) {
     const Redoubt__Group *group = scene->group;
-    const struct group_witness *primary = group_find_witness(scene, group->promised->region);
+    const struct group_sighting *primary = group_find_sighting(scene, group->promised->region);
     /* Without an automatic failover, a write may as well wait for a primary that restarts. */
     const uint64_t patience_ms =
         group->config->is_automatic ? HEALTH_SILENT_MS : LIMIT_GROUP_SILENCE_MS;

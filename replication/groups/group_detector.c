@@ -158,11 +158,11 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
 
     for (size_t i = 0; i < config->n_members && i < LIMIT_GROUP_MEMBERS; i++) {
         if (strcmp(config->members[i]->region, scene->region) != 0) {
-            struct group_witness *witness = &scene->witnesses[scene->n_witnesses++];
+            struct group_sighting *other = &scene->others[scene->n_others++];
 
-            *witness = group_probes_witness(&detector->probes, watched->id,
-                                            config->members[i]->region, scene->now_ms);
-            witness->is_paused = witness->is_paused && !config_is_of_identities(config);
+            *other = group_probes_sighting(&detector->probes, watched->id,
+                                           config->members[i]->region, scene->now_ms);
+            other->is_paused = other->is_paused && !config_is_of_identities(config);
         }
     }
     Redoubt__GroupOpinion *opinion = &bulletin->opinions[bulletin->n_opinions++];
@@ -176,9 +176,8 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
         return;
     }
     FIELD_SET(opinion, election_ms, detector->options->election_timeout_ms);
-    for (size_t i = 0; watched->watch.suspicion != SUSPICION_NONE && i < scene->n_witnesses; i++) {
-        group_probes_hurry(&detector->probes, scene->witnesses[i].region,
-                           watched->watch.suspected_ms);
+    for (size_t i = 0; watched->watch.suspicion != SUSPICION_NONE && i < scene->n_others; i++) {
+        group_probes_hurry(&detector->probes, scene->others[i].region, watched->watch.suspected_ms);
     }
     if (is_due && bulletin->is_able && scene->now_ms >= watched->order_at_ms) {
         order_failover(detector, watched, scene->group);

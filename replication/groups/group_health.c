@@ -39,11 +39,11 @@ static enum group_suspicion suspect_contact(const struct contact *contact, uint6
                                                                               : SUSPICION_NONE;
 }
 
-const struct group_witness *group_find_witness(const struct group_scene *scene,
-                                               const char *region) {
-    for (size_t i = 0; i < scene->n_witnesses; i++) {
-        if (strcmp(scene->witnesses[i].region, region) == 0) {
-            return &scene->witnesses[i];
+const struct group_sighting *group_find_sighting(const struct group_scene *scene,
+                                                 const char *region) {
+    for (size_t i = 0; i < scene->n_others; i++) {
+        if (strcmp(scene->others[i].region, region) == 0) {
+            return &scene->others[i];
         }
     }
     return NULL;
@@ -51,10 +51,10 @@ const struct group_witness *group_find_witness(const struct group_scene *scene,
 
 /* Returns the member's opinion if it is recent and about this region's promise, or else NULL. */
 static const Redoubt__GroupOpinion *current_opinion(const struct group_scene *scene,
-                                                    const struct group_witness *witness) {
-    const Redoubt__GroupOpinion *opinion = witness->opinion;
+                                                    const struct group_sighting *other) {
+    const Redoubt__GroupOpinion *opinion = other->opinion;
 
-    return opinion != NULL && scene->now_ms - witness->heard_ms <= HEALTH_FRESH_MS &&
+    return opinion != NULL && scene->now_ms - other->heard_ms <= HEALTH_FRESH_MS &&
                    group_epochs_share_reign(opinion->promised, scene->group->promised)
                ? opinion
                : NULL;
@@ -81,14 +81,14 @@ static uint64_t count_candidacies(const Redoubt__Group *group) {
 static bool reaches_majority(struct group_watch *watch, const struct group_scene *scene) {
     size_t reached = 1;
 
-    for (size_t i = 0; i < scene->n_witnesses; i++) {
-        const struct group_witness *witness = &scene->witnesses[i];
-        const Redoubt__GroupPeer *peer = group_peer(scene->log, witness->region);
-        const uint64_t heard_ms = witness->opinion != NULL ? witness->heard_ms : 0;
+    for (size_t i = 0; i < scene->n_others; i++) {
+        const struct group_sighting *other = &scene->others[i];
+        const Redoubt__GroupPeer *peer = group_peer(scene->log, other->region);
+        const uint64_t heard_ms = other->opinion != NULL ? other->heard_ms : 0;
         if (peer == NULL) {
             continue;
         }
-        if (witness->is_paused || watch->exchanges[i].heard_ms != peer->heard_ms) {
+        if (other->is_paused || watch->exchanges[i].heard_ms != peer->heard_ms) {
             watch->exchanges[i].heard_ms = peer->heard_ms;
             watch->exchanges[i].changed_ms = scene->now_ms;
         }
@@ -109,8 +109,8 @@ static bool is_fenced(const struct group_scene *scene) {
 
 static enum group_suspicion suspect_handover(const struct group_watch *watch,
                                              const struct group_scene *scene) {
-    const struct group_witness *target =
-        group_find_witness(scene, scene->group->handover->epoch->region);
+    const struct group_sighting *target =
+        group_find_sighting(scene, scene->group->handover->epoch->region);
     const bool is_lost = target == NULL || suspect_contact(&target->contact, watch->unfenced_ms,
                                                            scene->now_ms) != SUSPICION_NONE;
 
@@ -154,9 +154,9 @@ static enum group_suspicion suspect_candidate(struct group_watch *watch,
 }
 
 /* A round of an election takes up to two timeouts, and the first round may have no winner. */
-static uint64_t unable_grace_ms(const struct group_witness *witness) {
+static uint64_t unable_grace_ms(const struct group_sighting *other) {
     const uint64_t election_ms =
-        witness->opinion != NULL ? 4 * (uint64_t)witness->opinion->election_ms : 0;
+        other->opinion != NULL ? 4 * (uint64_t)other->opinion->election_ms : 0;
 
     return election_ms < HEALTH_UNABLE_MAX_MS ? later(election_ms, HEALTH_UNABLE_MS)
                                               : HEALTH_UNABLE_MAX_MS;
@@ -172,8 +172,8 @@ static bool clock_is_within(const struct group_scene *scene, const Redoubt__Grou
 static bool has_wrong_clock(const struct group_scene *scene, const Redoubt__GroupOpinion *primary) {
     size_t n_agreeing = 1;
 
-    for (size_t i = 0; i < scene->n_witnesses; i++) {
-        const Redoubt__GroupOpinion *opinion = current_opinion(scene, &scene->witnesses[i]);
+    for (size_t i = 0; i < scene->n_others; i++) {
+        const Redoubt__GroupOpinion *opinion = current_opinion(scene, &scene->others[i]);
 
         n_agreeing += opinion != NULL && clock_is_within(scene, opinion, LIMIT_CLOCK_OFF_MS);
     }
@@ -183,20 +183,20 @@ static bool has_wrong_clock(const struct group_scene *scene, const Redoubt__Grou
 
 static enum group_suspicion suspect_other(struct group_watch *watch,
                                           const struct group_scene *scene) {
-    const struct group_witness *witness = group_find_witness(scene, scene->group->promised->region);
+    const struct group_sighting *other = group_find_sighting(scene, scene->group->promised->region);
 
     /* A region that was removed from the group can be a candidate. It gets no probes. */
-    if (witness == NULL) {
+    if (other == NULL) {
         return scene->now_ms - watch->began_ms >= HEALTH_ABSENT_MS ? SUSPICION_ABSENT
                                                                    : SUSPICION_NONE;
     }
-    const Redoubt__GroupOpinion *opinion = current_opinion(scene, witness);
+    const Redoubt__GroupOpinion *opinion = current_opinion(scene, other);
     const enum group_suspicion lost =
-        suspect_contact(&witness->contact, watch->began_ms, scene->now_ms);
+        suspect_contact(&other->contact, watch->began_ms, scene->now_ms);
 
     if (opinion != NULL && opinion->duty == REDOUBT__GROUP_DUTY__GROUP_DUTY_PRIMARY &&
         !has_wrong_clock(scene, opinion)) {
-        watch->served_ms = later(watch->served_ms, witness->heard_ms);
+        watch->served_ms = later(watch->served_ms, other->heard_ms);
     }
     if (lost != SUSPICION_NONE) {
         return lost;
@@ -204,38 +204,38 @@ static enum group_suspicion suspect_other(struct group_watch *watch,
     if (opinion != NULL && opinion->duty == REDOUBT__GROUP_DUTY__GROUP_DUTY_CANDIDATE) {
         return suspect_candidate(watch, scene, opinion->progress);
     }
-    if (witness->is_absent) {
+    if (other->is_absent) {
         return scene->now_ms - watch->served_ms >= HEALTH_ABSENT_MS ? SUSPICION_ABSENT
                                                                     : SUSPICION_NONE;
     }
-    return scene->now_ms - watch->served_ms >= unable_grace_ms(witness) ? SUSPICION_UNABLE
-                                                                        : SUSPICION_NONE;
+    return scene->now_ms - watch->served_ms >= unable_grace_ms(other) ? SUSPICION_UNABLE
+                                                                      : SUSPICION_NONE;
 }
 
 /* ---- The pre-vote, and the order of the candidates ---- */
 
-static bool is_voter(const struct group_scene *scene, const struct group_witness *witness) {
-    const Redoubt__GroupOpinion *opinion = current_opinion(scene, witness);
+static bool is_voter(const struct group_scene *scene, const struct group_sighting *other) {
+    const Redoubt__GroupOpinion *opinion = current_opinion(scene, other);
 
     return opinion != NULL && opinion->is_voter &&
-           group_has_voter(scene->group->config, witness->region);
+           group_has_voter(scene->group->config, other->region);
 }
 
 /* A vote must answer a probe that was sent after the suspicion began. A paused link cannot carry
  * the member's promise. After a partition the links return one by one, so a member that has just
  * been silent does not count either. */
 static bool supports(const struct group_watch *watch, const struct group_scene *scene,
-                     const struct group_witness *witness) {
-    return is_voter(scene, witness) && witness->asked_ms >= watch->suspected_ms &&
-           !witness->is_paused && scene->now_ms - witness->contact.steady_ms >= HEALTH_SILENT_MS &&
-           (witness->opinion->is_missing || watch->suspicion == SUSPICION_FENCED);
+                     const struct group_sighting *other) {
+    return is_voter(scene, other) && other->asked_ms >= watch->suspected_ms && !other->is_paused &&
+           scene->now_ms - other->contact.steady_ms >= HEALTH_SILENT_MS &&
+           (other->opinion->is_missing || watch->suspicion == SUSPICION_FENCED);
 }
 
 static bool wins_pre_vote(const struct group_watch *watch, const struct group_scene *scene) {
     size_t votes = 1;
 
-    for (size_t i = 0; i < scene->n_witnesses; i++) {
-        votes += supports(watch, scene, &scene->witnesses[i]) ? 1 : 0;
+    for (size_t i = 0; i < scene->n_others; i++) {
+        votes += supports(watch, scene, &scene->others[i]) ? 1 : 0;
     }
     return votes >= group_majority(scene->group->config);
 }
@@ -272,11 +272,10 @@ static size_t count_ahead(const struct group_scene *scene) {
     const size_t rank = rank_of(scene->group, scene->region, scene->log->failed > 0);
     size_t n = 0;
 
-    for (size_t i = 0; i < scene->n_witnesses; i++) {
-        const struct group_witness *witness = &scene->witnesses[i];
-        if (is_voter(scene, witness) &&
-            strcmp(witness->region, scene->group->promised->region) != 0 &&
-            rank_of(scene->group, witness->region, witness->opinion->has_failed) < rank) {
+    for (size_t i = 0; i < scene->n_others; i++) {
+        const struct group_sighting *other = &scene->others[i];
+        if (is_voter(scene, other) && strcmp(other->region, scene->group->promised->region) != 0 &&
+            rank_of(scene->group, other->region, other->opinion->has_failed) < rank) {
             n++;
         }
     }

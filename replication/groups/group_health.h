@@ -45,7 +45,7 @@ struct contact contact_begin(uint64_t now_ms);
 void contact_note(struct contact *contact, enum probe_outcome outcome, uint64_t now_ms);
 
 /* This region's observation of another member. The pointers are borrowed. */
-struct group_witness {
+struct group_sighting {
     const char *region;
     struct contact contact;
     const Redoubt__GroupOpinion *opinion; /* the latest one, or NULL */
@@ -61,12 +61,13 @@ struct group_scene {
     uint64_t head;
     uint64_t now_ms;
     int64_t wall_ms; /* the clock with which this region checks signatures */
-    struct group_witness witnesses[LIMIT_GROUP_MEMBERS];
-    size_t n_witnesses;
+    struct group_sighting others[LIMIT_GROUP_MEMBERS];
+    size_t n_others;
 };
 
 /* Returns NULL if `region` is this region, or no member. */
-const struct group_witness *group_find_witness(const struct group_scene *scene, const char *region);
+const struct group_sighting *group_find_sighting(const struct group_scene *scene,
+                                                 const char *region);
 /* The term is left out, because an election in the primary's region must not prolong its grace. */
 uint64_t group_reign_digest(const Redoubt__GroupEpoch *epoch);
 

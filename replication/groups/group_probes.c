@@ -89,25 +89,25 @@ static struct probed_region *region_use(struct group_probes *probes, const char 
     return to;
 }
 
-struct group_witness group_probes_witness(struct group_probes *probes, uint64_t id,
-                                          const char *region, uint64_t now_ms) {
+struct group_sighting group_probes_sighting(struct group_probes *probes, uint64_t id,
+                                            const char *region, uint64_t now_ms) {
     const struct probed_region *to = region_use(probes, region, now_ms);
-    struct group_witness witness = {
+    struct group_sighting other = {
         .region = region, .is_paused = peer_client_is_paused(probes->options->client, region)};
 
     if (to == NULL) {
-        return witness;
+        return other;
     }
-    witness.contact = to->contact;
-    witness.asked_ms = to->asked_ms;
-    witness.heard_ms = to->heard_ms;
+    other.contact = to->contact;
+    other.asked_ms = to->asked_ms;
+    other.heard_ms = to->heard_ms;
     for (size_t i = 0; to->opinions != NULL && i < to->opinions->n_items; i++) {
         if (to->opinions->items[i]->id == id) {
-            witness.opinion = to->opinions->items[i];
+            other.opinion = to->opinions->items[i];
         }
     }
-    witness.is_absent = to->is_rejecting || (to->opinions != NULL && witness.opinion == NULL);
-    return witness;
+    other.is_absent = to->is_rejecting || (to->opinions != NULL && other.opinion == NULL);
+    return other;
 }
 
 void group_probes_hurry(struct group_probes *probes, const char *region, uint64_t since_ms) {

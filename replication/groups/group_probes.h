@@ -22,8 +22,8 @@ void group_probes_fini(struct group_probes *probes);
 
 /* Returns what is known about a member, and includes it in the next group_probes_send. The result
  * borrows `region`, and is valid until the tick ends. */
-struct group_witness group_probes_witness(struct group_probes *probes, uint64_t id,
-                                          const char *region, uint64_t now_ms);
+struct group_sighting group_probes_sighting(struct group_probes *probes, uint64_t id,
+                                            const char *region, uint64_t now_ms);
 /* Asks the region often for a while, because a suspicion that began at `since_ms` needs votes. */
 void group_probes_hurry(struct group_probes *probes, const char *region, uint64_t since_ms);
 /* Adds the included regions whose probes time out to the verdict. */

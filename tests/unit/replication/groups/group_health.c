@@ -28,7 +28,7 @@ struct member {
     int64_t clock_offset_ms;
     struct group_watch watch;
     Redoubt__GroupOpinion opinion;
-    struct group_witness witnesses[MEMBERS_MAX];
+    struct group_sighting others[MEMBERS_MAX];
     Redoubt__GroupOpinion heard[MEMBERS_MAX];
     bool is_cut[MEMBERS_MAX]; /* this member's probes do not get through */
     bool loses_pages;
@@ -49,19 +49,19 @@ static struct {
 } t;
 
 static void probe(struct member *from, unsigned to) {
-    struct group_witness *witness = &from->witnesses[to];
+    struct group_sighting *other = &from->others[to];
     const enum condition condition = from->is_cut[to] ? SILENT : t.members[to].condition;
 
-    contact_note(&witness->contact,
+    contact_note(&other->contact,
                  condition == SILENT     ? PROBE_LOST
                  : condition == REFUSING ? PROBE_REFUSED
                                          : PROBE_ANSWERED,
                  t.now_ms);
-    witness->is_absent = condition == REJECTING;
+    other->is_absent = condition == REJECTING;
     if (condition == UP) {
         from->heard[to] = t.members[to].opinion;
-        witness->opinion = &from->heard[to];
-        witness->asked_ms = witness->heard_ms = t.now_ms;
+        other->opinion = &from->heard[to];
+        other->asked_ms = other->heard_ms = t.now_ms;
         from->peers[to].heard_ms += from->loses_pages ? 0 : 1;
     }
 }
@@ -77,7 +77,7 @@ static void evaluate(unsigned self) {
 
     for (unsigned i = 0; i < t.n; i++) {
         if (i != self) {
-            scene.witnesses[scene.n_witnesses++] = member->witnesses[i];
+            scene.others[scene.n_others++] = member->others[i];
         }
     }
     member->is_due =
@@ -128,8 +128,8 @@ static void member_init(unsigned self) {
         redoubt__group_peer__init(&member->peers[i]);
         member->peers[i].region = names[i];
         member->peers[i].has_copy = member->peers[i].knows_promises = true;
-        member->witnesses[i] =
-            (struct group_witness){.region = names[i], .contact = contact_begin(t.now_ms)};
+        member->others[i] =
+            (struct group_sighting){.region = names[i], .contact = contact_begin(t.now_ms)};
         if (i != self) {
             member->peer_ptrs[member->log.n_peers++] = &member->peers[i];
         }
@@ -349,9 +349,9 @@ static void test_members_without_a_vote(void **state) {
 static void test_a_paused_link_carries_no_vote(void **state) {
     begin(3);
     t.members[A].condition = SILENT;
-    t.members[B].witnesses[C].is_paused = t.members[C].witnesses[B].is_paused = true;
+    t.members[B].others[C].is_paused = t.members[C].others[B].is_paused = true;
     assert_int_equal(run(LONG_MS), NOBODY);
-    t.members[B].witnesses[C].is_paused = t.members[C].witnesses[B].is_paused = false;
+    t.members[B].others[C].is_paused = t.members[C].others[B].is_paused = false;
     expect(B, SUSPICION_SILENT, 0);
 }
 
@@ -364,9 +364,9 @@ static void test_a_primary_whose_probes_are_lost_is_replaced(void **state) {
 static void test_a_primary_whose_pages_are_lost_is_replaced_unless_paused(void **state) {
     begin(3);
     t.members[A].loses_pages = true;
-    t.members[A].witnesses[B].is_paused = t.members[A].witnesses[C].is_paused = true;
+    t.members[A].others[B].is_paused = t.members[A].others[C].is_paused = true;
     assert_int_equal(run(LONG_MS), NOBODY);
-    t.members[A].witnesses[B].is_paused = t.members[A].witnesses[C].is_paused = false;
+    t.members[A].others[B].is_paused = t.members[A].others[C].is_paused = false;
     expect(B, SUSPICION_UNABLE, HEALTH_EXCHANGE_MS + HEALTH_UNABLE_MS);
 }
 
