@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/node_id.h"
 #include "crypto/key_file.h"
+#include "net/peer_regions.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -20,7 +21,7 @@
 enum { EXPIRES = 8, HEAD = EXPIRES + 4, DESCRIPTION_MAX = 4096, NAME = 2 * DIGEST_SIZE };
 
 const char *invitation_kind_word(unsigned kind) {
-    static const char *const words[] = {"node", "region", "isolated region"};
+    static const char *const words[] = {"node", "region", "isolated region", "witness"};
 
     return kind < ARRAY_LEN(words) ? words[kind] : NULL;
 }
@@ -125,7 +126,8 @@ static enum errc check_region(const struct service *service, const struct invita
         *ret_is_removed = peer->has_removals ? peer->removals > row->removals : peer->removed;
     }
     if (code == OK && is_current &&
-        (peer == NULL || peer->addresses == NULL || strcmp(peer->addresses, row->address) != 0)) {
+        (peer == NULL || peer->addresses == NULL ||
+         strcmp(peer_addresses_bare(peer->addresses), row->address) != 0)) {
         *ret_is_removed = true;
     }
     redoubt__peer__free_unpacked(peer, NULL);

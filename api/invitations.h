@@ -15,7 +15,12 @@
 
 enum { INVITATION_LIFETIME_S = 60 * 60 };
 
-enum invitation_kind { INVITATION_NODE, INVITATION_REGION, INVITATION_ISOLATED_REGION };
+enum invitation_kind {
+    INVITATION_NODE,
+    INVITATION_REGION,
+    INVITATION_ISOLATED_REGION,
+    INVITATION_WITNESS
+};
 /* Returns the kind's name, or NULL if `kind` is out of range. */
 const char *invitation_kind_word(unsigned kind);
 

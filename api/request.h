@@ -95,6 +95,7 @@ struct service {
     struct root_key_manager *manager;
     struct credentials *_Atomic credentials;
     const char *identity_home;           /* the home region; NULL: identities are not shared */
+    bool is_witness;                     /* the node has no API and no identities */
     struct signing_cache *signing_cache; /* caches signing keys of IAM access keys */
     struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct sign_in_calls *sign_ins;      /* NULL: no provider has the code flow */

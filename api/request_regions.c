@@ -1,9 +1,13 @@
 #include "api/request_regions.h"
 
 #include "base/limits.h"
+#include "storage/groups/groups.h"
 #include "storage/lives.h"
 
 #include <string.h>
+
+/* A peer can confirm this region's start before this region has asked it for its groups. */
+enum { DISCOVERY_MS = 2 * LIMIT_WATERMARKS_IDLE_MS };
 
 /* Returns true if every peer region has compared its replication state with this region's since
  * this region started (view_is_confirmed). Paused peers are skipped: they cannot be contacted. */
@@ -24,25 +28,49 @@ static bool all_have_heard(const struct view *view, struct peer_regions *regions
     }
 }
 
-static bool is_late(struct confirmation *confirmation, uint64_t now_ms) {
-    uint_fast64_t begun_ms = 0;
+/* Returns true if `ms` have passed since the first call with this `begun`. */
+static bool has_lasted(atomic_uint_fast64_t *begun, uint64_t now_ms, uint64_t ms) {
+    uint_fast64_t begun_ms = atomic_load(begun);
 
-    (void)atomic_compare_exchange_strong(&confirmation->begun_ms, &begun_ms, now_ms);
-    return begun_ms != 0 && now_ms - begun_ms >= LIMIT_CONFIRMATION_MS;
+    if (begun_ms == 0) {
+        (void)atomic_compare_exchange_strong(begun, &begun_ms, now_ms);
+    }
+    return begun_ms != 0 && now_ms >= begun_ms + ms;
+}
+
+static bool has_group_with_witness(const struct view *view) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    bool has_group = false;
+
+    if (view_groups(view, &groups) != OK) {
+        return false;
+    }
+    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
+        has_group = has_group || groups->items[i]->config->n_witnesses > 0;
+    }
+    return has_group;
 }
 
 bool confirmation_is_over(struct confirmation *confirmation, struct engine *engine,
                           struct peer_regions *regions, const struct world *world) {
-    struct view *view;
-
     if (confirmation == NULL || atomic_load(&confirmation->is_over)) {
         return true;
     }
-    view = view_new(engine);
-    if (is_late(confirmation, world_mono_ms(world)) ||
-        (view != NULL && (regions == NULL || all_have_heard(view, regions)))) {
+    const uint64_t now_ms = world_mono_ms(world);
+    const bool is_late = has_lasted(&confirmation->begun_ms, now_ms, LIMIT_CONFIRMATION_MS);
+    const bool is_witnessed = atomic_load(&confirmation->is_witnessed);
+
+    if (is_late && !is_witnessed) {
+        return true; /* a witness may still say otherwise */
+    }
+    struct view *view = view_new(engine);
+    const bool has_heard = view != NULL && (regions == NULL || all_have_heard(view, regions));
+    const bool lacks_group = view == NULL || (is_witnessed && !has_group_with_witness(view));
+
+    view_free(view);
+    if (lacks_group ? has_heard && has_lasted(&confirmation->heard_ms, now_ms, DISCOVERY_MS)
+                    : has_heard || is_late) {
         atomic_store(&confirmation->is_over, true);
     }
-    view_free(view);
     return atomic_load(&confirmation->is_over);
 }

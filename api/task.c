@@ -269,6 +269,7 @@ struct peer_call *task_call_new(struct task *task, const struct task_call *spec)
         call->path = spec->path != NULL ? spec->path : op_admin_path(spec->op);
     }
     call->timeout_ms = spec->timeout_ms;
+    call->may_be_to_witness = spec->may_be_to_witness;
     call->send_once = spec->names_caller && spec->op->class == OP_WRITE;
     call->content_type = "application/octet-stream";
     return call->body.failed || call->region == NULL ? NULL : call;

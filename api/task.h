@@ -139,7 +139,8 @@ struct task_call {
     const char *path;    /* required if `op` is NULL; otherwise an optional override */
     struct buf *body;    /* ownership is taken; required if `op` is NULL */
     unsigned timeout_ms; /* 0 for LIMIT_PEER_CALL_MS */
-    bool names_caller;   /* also send task->by and task->signer, for the audit record */
+    bool may_be_to_witness;
+    bool names_caller; /* also send task->by and task->signer, for the audit record */
 };
 
 /* Returns a call that lives as long as the request, or NULL if memory runs out. */

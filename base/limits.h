@@ -610,8 +610,9 @@ enum {
        region, so the groups and their configurations are small. */
     LIMIT_GROUPS = 32,
     LIMIT_GROUP_NAME = 64,
-    LIMIT_GROUP_MEMBERS = 8,
-    LIMIT_GROUP_MAPPINGS = 32, /* keys, and as many functions */
+    LIMIT_GROUP_MEMBERS = 8,     /* witnesses included */
+    LIMIT_GROUP_ITEM_NAME = 704, /* a name of LIMIT_NAME bytes, in the hidden form of a witness */
+    LIMIT_GROUP_MAPPINGS = 32,   /* keys, and as many functions */
     LIMIT_GROUP_MAPPED_NAME = 256,
     LIMIT_GROUP_HISTORY = 32, /* a member that misses more epochs has to compare every secret */
     /* A page is one command at its receiver. A single larger secret is a page of its own. */

@@ -25,11 +25,11 @@ class Deployment(Cluster):
     """`is_nice`: the other regions get what the primary and the generators leave. `own_disk`: the files of all other regions than this one are in
     memory."""
 
-    def __init__(self, regions: Sequence[str], is_nice: bool = False, own_disk: str | None = None) -> None:
+    def __init__(self, regions: Sequence[str], is_nice: bool = False, own_disk: str | None = None, witness: str | None = None) -> None:
         self.is_nice = is_nice
         self.memory_folder = None
         self.generators_env: dict[str, str] = {}
-        super().__init__(regions=regions)
+        super().__init__(regions=regions, witness=witness)
         if own_disk is not None:
             self.memory_folder = pathlib.Path(tempfile.mkdtemp(prefix="redoubt-bench-", dir="/dev/shm"))
             for region in set(regions) - {own_disk}:

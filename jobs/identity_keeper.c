@@ -3,6 +3,7 @@
 #include "api/request.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "jobs/witness_key.h"
 #include "replication/directory_page.h"
 #include "replication/identities/directory_news.h"
 #include "replication/identities/directory_survey.h"
@@ -106,15 +107,24 @@ static const Redoubt__Group *choose_model(const struct round *round) {
 /* A configuration that borrows from the group's and from the model's. */
 struct draft {
     Redoubt__GroupConfig config;
-    Redoubt__GroupMember added[LIMIT_GROUP_MEMBERS], *members[LIMIT_GROUP_MEMBERS];
+    Redoubt__GroupMember added[LIMIT_GROUP_MEMBERS];
+    Redoubt__GroupMember *members[LIMIT_GROUP_MEMBERS], *witnesses[LIMIT_GROUP_MEMBERS];
 };
 
-static void draft_add(struct draft *draft, char *region) {
-    Redoubt__GroupMember *member = &draft->added[draft->config.n_members];
+/* Adds `region` as a witness if it is one in `source`, and otherwise as a full member. */
+static void draft_add(struct draft *draft, const Redoubt__GroupConfig *source, char *region) {
+    Redoubt__GroupConfig *config = &draft->config;
+    Redoubt__GroupMember *member = &draft->added[group_count_participants(config)];
 
     redoubt__group_member__init(member);
     member->region = region;
-    draft->members[draft->config.n_members++] = member;
+    config->members = draft->members;
+    config->witnesses = draft->witnesses;
+    if (group_find_witness(source, region) != NULL) {
+        config->witnesses[config->n_witnesses++] = member;
+    } else {
+        config->members[config->n_members++] = member;
+    }
 }
 
 static void draft_options(struct draft *draft, const Redoubt__Group *model) {
@@ -128,14 +138,15 @@ static void draft_options(struct draft *draft, const Redoubt__Group *model) {
         config->preferred = model->config->preferred;
         config->n_preferred = model->config->n_preferred;
     }
-    config->is_automatic = config->is_automatic && config->n_members >= AUTOMATIC_MEMBERS_MIN;
+    config->is_automatic =
+        config->is_automatic && group_count_participants(config) >= AUTOMATIC_MEMBERS_MIN;
 }
 
 /* Returns the first member of `config` that `other` lacks, or NULL. */
 static char *find_extra(const Redoubt__GroupConfig *config, const Redoubt__GroupConfig *other) {
-    for (size_t i = 0; i < config->n_members; i++) {
-        if (group_find_member(other, config->members[i]->region) == NULL) {
-            return config->members[i]->region;
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        if (group_find_participant(other, group_participant(config, i)->region) == NULL) {
+            return group_participant(config, i)->region;
         }
     }
     return NULL;
@@ -155,8 +166,9 @@ static bool options_differ(const Redoubt__GroupConfig *a, const Redoubt__GroupCo
  * member is added, or else one is removed. */
 static bool follow_model(const struct round *round, const Redoubt__Group *model) {
     const Redoubt__GroupConfig *config = round->group->config;
-    char *missing =
-        config->n_members < LIMIT_GROUP_MEMBERS ? find_extra(model->config, config) : NULL;
+    char *missing = group_count_participants(config) < LIMIT_GROUP_MEMBERS
+                        ? find_extra(model->config, config)
+                        : NULL;
     const char *extra = missing == NULL ? find_extra(config, model->config) : NULL;
     struct draft draft = {.config = *config};
 
@@ -165,15 +177,14 @@ static bool follow_model(const struct round *round, const Redoubt__Group *model)
         if (missing == NULL && extra == NULL) {
             return true;
         }
-        draft.config.members = draft.members;
-        draft.config.n_members = 0;
-        for (size_t i = 0; i < config->n_members; i++) {
-            if (config->members[i]->region != extra) {
-                draft_add(&draft, config->members[i]->region);
+        draft.config.n_members = draft.config.n_witnesses = 0;
+        for (size_t i = 0; i < group_count_participants(config); i++) {
+            if (group_participant(config, i)->region != extra) {
+                draft_add(&draft, config, group_participant(config, i)->region);
             }
         }
         if (missing != NULL) {
-            draft_add(&draft, missing);
+            draft_add(&draft, model->config, missing);
         }
         draft_options(&draft, model);
     }
@@ -255,16 +266,44 @@ static bool create_group(const struct round *round) {
     }
     draft.config.name = name;
     draft.config.account = draft.config.prefix = nothing;
-    draft.config.members = draft.members;
-    draft_add(&draft, head->home);
-    for (size_t i = 0; i < model->config->n_members; i++) {
-        if (strcmp(model->config->members[i]->region, region) != 0) {
-            draft_add(&draft, model->config->members[i]->region);
+    draft_add(&draft, model->config, head->home);
+    for (size_t i = 0; i < group_count_participants(model->config); i++) {
+        if (strcmp(group_participant(model->config, i)->region, region) != 0) {
+            draft_add(&draft, model->config, group_participant(model->config, i)->region);
         }
     }
     draft_options(&draft, model);
     return members_agree(round, &draft.config) &&
            order(round, REDOUBT__GROUP_ORDER_KIND__GROUP_CREATE, &draft.config, NULL);
+}
+
+/* --- The key for witnesses --- */
+
+/* A home that was rebuilt must get its key back, and not create a second one. Outside a group, it
+ * therefore needs a peer's word that it is still the home. */
+static bool is_true_home(const struct round *round) {
+    const struct service *service = round->service;
+    char after[LIMIT_REGION_NAME + 1] = "", peer[LIMIT_REGION_NAME + 1];
+
+    if (strcmp(round->head->home, service->region) != 0 ||
+        directory_awaits_setting(round->head, service->region, service->identity_home)) {
+        return false;
+    }
+    if (round->group != NULL) {
+        return group_role(round->group, service->region, NULL) == GROUP_PRIMARY;
+    }
+    for (peer_regions_next(service->regions, after, peer); peer[0] != '\0';
+         peer_regions_next(service->regions, after, peer)) {
+        struct draft pair = {.config = REDOUBT__GROUP_CONFIG__INIT};
+
+        draft_add(&pair, &pair.config, round->head->home);
+        draft_add(&pair, &pair.config, peer);
+        if (service_shares_identities(service, peer) && members_agree(round, &pair.config)) {
+            return true;
+        }
+        memcpy(after, peer, sizeof(after));
+    }
+    return false;
 }
 
 /* --- Every member --- */
@@ -313,6 +352,9 @@ static bool run_round(struct job *job, const struct service *service) {
 
     if (round_read(&round) != OK) {
         return false;
+    }
+    if (witness_key_is_missing(job_host(job)) && is_true_home(&round)) {
+        witness_key_create(job);
     }
     if (round.group == NULL) {
         return create_group(&round);

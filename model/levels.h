@@ -80,6 +80,8 @@ enum {
     LEVEL_OF_SHARED_TOKENS = 12,
     /* A failover group tells a restart from a restore, and takes back a voter that has lost it. */
     LEVEL_OF_TRUSTED_RESTARTS = 12,
+    /* A peer and a member of a failover group can be a witness. */
+    LEVEL_OF_WITNESSES = 12,
 };
 
 #endif

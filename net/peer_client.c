@@ -91,10 +91,11 @@ static bool find_route(struct peer_client *client, struct transfer *transfer) {
     if (call->node != 0) {
         return routes_to_node(&client->routes, call->node, ret);
     }
-    if (!peer_regions_address(client->regions, call->region, &transfer->turn, address)) {
+    if (!peer_regions_address(client->regions, call->region, &transfer->turn, address) ||
+        (transfer->turn.is_witness && !call->may_be_to_witness)) {
         return false;
     }
-    route_to_region(call->region, address, ret);
+    route_to_region(tls_region_label(call->region, transfer->turn.is_witness).text, address, ret);
     return true;
 }
 
@@ -602,7 +603,8 @@ enum errc peer_client_call(struct peer_client *client, struct peer_call *call) {
     CHECK(call->done_cb != NULL && call->path != NULL && call->path[0] == '/' &&
           call->content_type != NULL);
     if (call->node != 0 ? !routes_to_node(&client->routes, call->node, &route)
-                        : !peer_regions_know(client->regions, call->region)) {
+                        : !(call->may_be_to_witness ? peer_regions_can_call : peer_regions_know)(
+                              client->regions, call->region)) {
         return ERR_INVALID_PARAMETER;
     }
     if (atomic_fetch_add(&client->n_calls, 1) >=

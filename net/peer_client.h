@@ -53,7 +53,8 @@ struct peer_call {
     /* Selects the region's address to try first, counted from 1 and cyclically. With 0, the call
      * begins with the address that answered last. */
     unsigned address;
-    bool is_pinned;   /* only `address` is tried */
+    bool may_be_to_witness; /* the call carries nothing that a witness must not see */
+    bool is_pinned;         /* only `address` is tried */
     bool is_optional; /* a forward that the client can do without; it never raises a pool's limit */
     bool is_probe;    /* uses connections of its own, so that it never waits behind slow calls */
     void (*done_cb)(struct peer_call *call); /* client's thread; the call is the callee's again */

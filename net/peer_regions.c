@@ -46,8 +46,14 @@ static size_t address_count(const char *addresses) {
     return n;
 }
 
+const char *peer_addresses_bare(const char *addresses) {
+    const size_t len = strlen(WITNESS_PREFIX);
+
+    return strncmp(addresses, WITNESS_PREFIX, len) == 0 ? addresses + len : addresses;
+}
+
 enum errc peer_addresses_check(const char *region, const char *addresses, struct err *err) {
-    const char *at = addresses;
+    const char *at = peer_addresses_bare(addresses);
 
     if (cloud_address_is(addresses)) {
         struct cloud_address address;
@@ -119,8 +125,16 @@ static char *addresses_join(const char *given, const char *learned) {
 
 /* ---- A table ---- */
 
-bool peer_region_is_peer(const struct peer_region *region) {
+bool peer_region_can_be_called(const struct peer_region *region) {
     return !region->is_removed && region->all != NULL;
+}
+
+bool peer_region_is_peer(const struct peer_region *region) {
+    return peer_region_can_be_called(region) && !region->is_witness;
+}
+
+bool peer_region_is_witness(const struct peer_region *region) {
+    return peer_region_can_be_called(region) && region->is_witness;
 }
 
 bool peer_region_is_cloud(const struct peer_region *region) {
@@ -141,7 +155,10 @@ static bool join_addresses(struct peer_region *entry) {
                   "[peers], or run redoubt region remove and then redoubt region add"));
         given = entry->learned;
     }
-    if (given != NULL) {
+    entry->is_witness = given != NULL && peer_addresses_are_of_witness(given);
+    if (entry->is_witness) {
+        entry->all = strdup(peer_addresses_bare(given));
+    } else if (given != NULL) {
         entry->all = entry->learned != NULL ? addresses_join(given, entry->learned) : strdup(given);
     }
     return given == NULL || entry->all != NULL;
@@ -197,7 +214,7 @@ static bool table_close(struct table *table) {
         if (!join_addresses(entry)) {
             return false;
         }
-        if (!peer_region_is_peer(entry)) {
+        if (!peer_region_can_be_called(entry)) {
             continue;
         }
         if (table->n_peers == LIMIT_PEERS) {
@@ -291,8 +308,9 @@ static bool overlay_record(void *arg, const Redoubt__Peer *record) {
         entry->added = strdup(record->addresses);
         overlay->code = entry->added != NULL ? OK : ERR_NO_MEMORY;
     }
-    /* A peer cannot declare itself to be AWS's service. */
-    if (record->learned != NULL && !cloud_address_is(record->learned) && overlay->code == OK) {
+    /* A peer cannot declare itself to be AWS's service, or a witness. */
+    if (record->learned != NULL && !cloud_address_is(record->learned) &&
+        !peer_addresses_are_of_witness(record->learned) && overlay->code == OK) {
         entry->learned = strdup(record->learned);
         overlay->code = entry->learned != NULL ? OK : ERR_NO_MEMORY;
     }
@@ -327,7 +345,7 @@ static void keep_current(struct table *from, struct table *to) {
             entry->level = former->level;
             entry->quiet_until_ms = former->quiet_until_ms;
         }
-        if (former != NULL && peer_region_is_peer(former)) {
+        if (former != NULL && peer_region_can_be_called(former)) {
             entry->probes = former->probes;
             entry->arrived_ms = former->arrived_ms;
             entry->is_arrival_retry = former->is_arrival_retry;
@@ -388,6 +406,14 @@ static bool has_region(struct peer_regions *regions, const char *name,
 
 bool peer_regions_know(struct peer_regions *regions, const char *name) {
     return has_region(regions, name, peer_region_is_peer);
+}
+
+bool peer_regions_have_witness(struct peer_regions *regions, const char *name) {
+    return has_region(regions, name, peer_region_is_witness);
+}
+
+bool peer_regions_can_call(struct peer_regions *regions, const char *name) {
+    return has_region(regions, name, peer_region_can_be_called);
 }
 
 bool peer_regions_have_cloud(struct peer_regions *regions, const char *name) {
@@ -562,9 +588,10 @@ bool peer_regions_address(struct peer_regions *regions, const char *name, struct
 
     CHECK(pthread_mutex_lock(&regions->lock) == 0);
     entry = table_find(regions->table, name);
-    if (entry != NULL && peer_region_is_peer(entry)) {
+    if (entry != NULL && peer_region_can_be_called(entry)) {
         size_t n = address_count(entry->all);
         turn->n = n;
+        turn->is_witness = entry->is_witness;
         if (turn->tried == 0) {
             turn->first = turn->wanted > 0 ? (turn->wanted - 1) % n : entry->current;
         }

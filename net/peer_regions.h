@@ -18,6 +18,15 @@
 
 struct peer_regions;
 
+/* The addresses of a witness begin with this text, in the configuration and in the state. */
+#define WITNESS_PREFIX "witness@"
+
+/* Returns the addresses without WITNESS_PREFIX. */
+const char *peer_addresses_bare(const char *addresses);
+static inline bool peer_addresses_are_of_witness(const char *addresses) {
+    return peer_addresses_bare(addresses) != addresses;
+}
+
 /* A line of the configuration. */
 struct peer {
     const char *region;
@@ -45,6 +54,7 @@ struct peer_region {
     char *all;        /* those that are called: given ones, then learned ones; NULL: none */
     bool is_paused;
     bool is_removed;
+    bool is_witness;         /* `all` has no WITNESS_PREFIX */
     bool is_isolated;        /* it has no part in this region's identities */
     unsigned level;          /* as the region said last; 0: not known */
     uint64_t quiet_until_ms; /* see peer_regions_may_wait_for(); 0: the region answers */
@@ -65,6 +75,11 @@ MUSTCHECK enum errc peer_regions_read(struct peer_regions *regions, const struct
 
 /* `name` is a peer: it may ask here, and be called. NULL knows nobody. */
 bool peer_regions_know(struct peer_regions *regions, const char *name);
+/* A witness is no peer, so that it gets no replica, request or identity by default. Only the code
+ * of failover groups and of the status asks for witnesses. NULL knows nobody. */
+bool peer_regions_have_witness(struct peer_regions *regions, const char *name);
+/* Returns true for a peer or a witness. */
+bool peer_regions_can_call(struct peer_regions *regions, const char *name);
 /* It is a peer, and AWS's service. NULL knows nobody. */
 bool peer_regions_have_cloud(struct peer_regions *regions, const char *name);
 /* The region may neither read nor change our identities, nor become their home. */
@@ -76,10 +91,12 @@ bool peer_regions_trust(struct peer_regions *regions, const char *name);
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name);
 /* Another one whenever anything has changed. */
 unsigned peer_regions_version(struct peer_regions *regions);
-/* How many are peers; at most LIMIT_PEERS. */
+/* How many are peers or witnesses; at most LIMIT_PEERS. */
 size_t peer_regions_count(struct peer_regions *regions);
 /* Pure. */
 bool peer_region_is_peer(const struct peer_region *region);
+bool peer_region_is_witness(const struct peer_region *region);
+bool peer_region_can_be_called(const struct peer_region *region);
 /* It is AWS's service (cloud_address.h), and no node of ours. Pure. */
 bool peer_region_is_cloud(const struct peer_region *region);
 /* All of them, removed ones too, the configuration's first. Under the lock: `each` borrows, and
@@ -116,6 +133,7 @@ void peer_regions_next(struct peer_regions *regions, const char *after,
 /* The position of a call among the addresses. Only `wanted` may be set before the first try. */
 struct peer_turn {
     size_t first, tried, n;
+    bool is_witness;
     size_t wanted; /* see peer_call.address */
 };
 /* The next address to try, beginning with the one that took the last connection. False: it is no

@@ -75,6 +75,7 @@ struct loan {
         Redoubt__AccessKey access_key;
         Redoubt__SessionKey session_key;
         Redoubt__Machine machine;
+        Redoubt__WitnessKey witness_key;
         Redoubt__User user;
         Redoubt__Role role;
     } of;
@@ -96,6 +97,9 @@ static void lend(const Redoubt__DirectoryEntry *entry, unsigned level, struct lo
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE) {
         ret->of.machine = *entry->machine;
         ret->entry.machine = &ret->of.machine;
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_WITNESS_KEY) {
+        ret->of.witness_key = *entry->witness_key;
+        ret->entry.witness_key = &ret->of.witness_key;
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_USER &&
                level < directory_kind_level(DIRECTORY_GROUP)) {
         ret->of.user = *entry->user;
@@ -490,6 +494,13 @@ enum errc directory_answer_read(struct directory_answer *answer, const char *fro
     wire_memory_init(&answer->memory, DECODE_MAX);
     answer->page = redoubt__directory_page__unpack(&answer->memory.allocator, len, data);
     return answer->page != NULL && page_is_whole(answer->page, from) ? OK : ERR_MALFORMED;
+}
+
+void directory_page_place(const Redoubt__DirectoryPage *page, Redoubt__IdentityPart *part) {
+    part->has_since = part->has_since && !page->anew;
+    FIELD_SET(part, is_first, page->anew || part->from == NULL);
+    FIELD_SET(part, is_last, page->to->after == NULL && page->to->revision == page->revision);
+    part->to = page->to;
 }
 
 unsigned directory_page_level(const Redoubt__DirectoryPage *page) {

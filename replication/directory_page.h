@@ -13,6 +13,7 @@
 #include "replication/directory_page.pb-c.h"
 #include "replication/wire.h"
 #include "storage/directory.h"
+#include "storage/groups/groups.h"
 
 #include <stdbool.h>
 
@@ -68,6 +69,9 @@ struct directory_answer {
 /* ERR_MALFORMED: it is none of the region `from`. To be finished in any case. */
 MUSTCHECK enum errc directory_answer_read(struct directory_answer *answer, const char *from,
                                           const uint8_t *data, size_t len);
+/* Completes `part`, which has `since` and `from`, with the page's place in its transfer. `page`
+ * must have its `to`, which the part borrows. */
+void directory_page_place(const Redoubt__DirectoryPage *page, Redoubt__IdentityPart *part);
 void directory_answer_fini(struct directory_answer *answer);
 /* The level of the region that answers. Pure. */
 unsigned directory_page_level(const Redoubt__DirectoryPage *page);

@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/metrics.h"
 #include "base/text.h"
 #include "base/wipe.h"
 #include "model/secret_id.h"
@@ -14,6 +15,8 @@
 #include "replication/groups/group_discovery.h"
 #include "replication/groups/group_inbound.h"
 #include "replication/groups/group_inbound_keys.h"
+#include "replication/groups/witness_inbound.h"
+#include "replication/groups/witness_seal.h"
 #include "replication/inbound_check.h"
 #include "replication/wire.h"
 #include "state/commands/envelope.h"
@@ -436,12 +439,13 @@ static enum errc take_failure(struct work *work, size_t at, struct err *err) {
 
 static enum errc take_identities(struct work *work, struct err *err) {
     const Redoubt__WireItem *wire = work->wire->items[0];
+    const char *writer = wire->sealer != NULL ? wire->sealer : work->wire->from_region;
     Redoubt__IdentityPart *part = &work->identities;
     unsigned level = 0;
 
     if (work->wire->n_items != 1 || !texts_are_equal(wire->name, IDENTITY_GROUP) ||
         !texts_are_equal(wire->account, "") || wire->generation > INT64_MAX ||
-        directory_answer_read(&work->directory, work->wire->from_region, wire->directory_page.data,
+        directory_answer_read(&work->directory, writer, wire->directory_page.data,
                               wire->directory_page.len) != OK ||
         work->directory.page->to == NULL) {
         return err_set(err, ERR_MALFORMED, "the page of the identities is malformed");
@@ -451,13 +455,10 @@ static enum errc take_identities(struct work *work, struct err *err) {
 
     code =
         code == OK ? directory_answer_seal(work->context->keyring, level, &work->directory) : code;
-    redoubt__identity_part__init(part);
-    part->has_since = wire->identities->has_since && !page->anew;
-    part->since = wire->identities->since;
-    part->from = wire->identities->from;
-    FIELD_SET(part, is_first, page->anew || part->from == NULL);
-    FIELD_SET(part, is_last, page->to->after == NULL && page->to->revision == page->revision);
-    part->to = page->to;
+    *part = *wire->identities;
+    if (wire->sealer == NULL) { /* a page from a witness has its place in the witness's chain */
+        directory_page_place(page, part);
+    }
     part->puts = page->puts;
     part->n_puts = page->n_puts;
     part->deletes = page->deletes;
@@ -473,6 +474,13 @@ static enum errc take_group_item(struct work *work, size_t at, struct err *err) 
     const Redoubt__WireItem *wire = work->wire->items[at];
     Redoubt__InboundItem *item = &work->items[at];
 
+    if (work->context->is_witness) {
+        item->name = wire->name;
+        item->sealed = wire->sealed;
+        item->identities = wire->identities;
+        return wire->has_failure && wire->name != NULL ? take_failure(work, at, err) : OK;
+    }
+    item->origin = wire->origin;
     if (wire->identities != NULL) {
         return take_identities(work, err);
     }
@@ -600,8 +608,9 @@ static enum errc level_of_answers(const struct view *view, uint32_t *ret) {
 /* Puts the page of a failover group's message in the place of the batch's items. */
 static enum errc take_group(struct work *work, unsigned level, struct err *err) {
     Redoubt__WireBatch *wire = work->wire;
+    const Redoubt__GroupConfig *config = wire->group->config;
 
-    if (!work->context->is_trusted) {
+    if (!work->context->is_trusted && !work->context->is_from_witness) {
         return err_set(err, ERR_ACCESS_DENIED,
                        "only regions that share their identities can be in a failover group");
     }
@@ -609,9 +618,17 @@ static enum errc take_group(struct work *work, unsigned level, struct err *err) 
         wire->n_group_items > LIMIT_GROUP_PAGE_CHANGES + LIMIT_GROUP_PAGE_PENDING) {
         return err_set(err, ERR_MALFORMED, "the message of the failover group is malformed");
     }
+    if (config != NULL && (config_is_sealed(config) != work->context->is_witness ||
+                           (work->context->is_witness ? group_find_member : group_find_witness)(
+                               config, work->context->region) != NULL)) {
+        return err_set(err, ERR_MALFORMED, "the group mistakes this region for a %s",
+                       work->context->is_witness ? "full member" : "witness");
+    }
     /* Nodes of an earlier release would apply such a message differently. */
-    if (wire->group->config != NULL && config_is_of_identities(wire->group->config) &&
-        level < LEVEL_OF_IDENTITY_GROUP) {
+    if (config != NULL && config->n_witnesses > 0 && level < LEVEL_OF_WITNESSES) {
+        return err_set(err, ERR_MALFORMED, "the region's level is too low for a witness");
+    }
+    if (config != NULL && config_is_of_identities(config) && level < LEVEL_OF_IDENTITY_GROUP) {
         return err_set(err, ERR_MALFORMED,
                        "the region's level is too low for the group of the identities");
     }
@@ -631,6 +648,28 @@ static enum errc take_group(struct work *work, unsigned level, struct err *err) 
     return OK;
 }
 
+/* Replaces a witness's batch by the batch that a full member would have sent. */
+static enum errc open_witness_batch(struct work *work, struct err *err) {
+    AUTO(buf_fini) struct buf opened;
+
+    buf_init(&opened, LIMIT_PEER_BODY);
+    const enum errc code =
+        witness_message_open(work->view, work->context->keyring, work->wire, &opened);
+
+    if (code != OK) {
+        metric_add(METRIC_WITNESS_REJECTED, code == ERR_CRYPTO ? 1 : 0);
+        return err_set(err,
+                       code == ERR_CRYPTO               ? ERR_ACCESS_DENIED
+                       : code == ERR_RESOURCE_NOT_FOUND ? ERR_UNAVAILABLE
+                                                        : code,
+                       "%s", witness_seal_failure(code));
+    }
+    redoubt__wire_batch__free_unpacked(work->wire, &work->memory.allocator);
+    work->wire = NULL;
+    wire_memory_init(&work->memory, LIMIT_PEER_DECODE);
+    return wire_read_batch(&work->memory, opened.data, opened.len, &work->wire);
+}
+
 static enum errc prepare(struct work *work, const char *peer_region, const uint8_t *data,
                          size_t len, struct proposal **ret, struct err *err) {
     enum errc code = wire_read_batch(&work->memory, data, len, &work->wire);
@@ -648,6 +687,13 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
     work->view = view_new(work->context->engine);
     if (work->view == NULL) {
         return err_default(err, ERR_NO_MEMORY);
+    }
+    if (work->context->is_witness && work->wire->group == NULL) {
+        return err_set(err, ERR_ACCESS_DENIED, "a witness stores no replicas");
+    }
+    code = work->context->is_from_witness ? open_witness_batch(work, err) : OK;
+    if (code != OK) {
+        return code;
     }
     code = level_of_answers(work->view, &level);
     if (code == OK) {
@@ -729,7 +775,11 @@ enum errc inbound_answer(const struct inbound_context *context, const Redoubt__R
         return ERR_NO_MEMORY;
     }
     code = level_of_answers(view, &answer.level);
-    if (code == OK && context->peer_region != NULL) {
+    if (code == OK && context->is_from_witness && answer.group != NULL) {
+        code = witness_response_seal(view, context->keyring, answer.group, out);
+        answer.group = NULL;
+    }
+    if (code == OK && context->peer_region != NULL && !context->is_from_witness) {
         code = standing_load(view, context->peer_region, &answer.standing);
     }
     if (code == OK && context->wants_groups != NULL && *context->wants_groups) {

@@ -26,6 +26,8 @@ struct inbound_context {
     const char *peer_region; /* whom the answer goes to; NULL: nothing is said of the lives */
     bool keeps_names;        /* whatever the sender forces, a standalone secret here stays */
     bool is_trusted;         /* the sender shares the identities, and may be in failover groups */
+    bool is_witness;         /* this region is a witness, and takes only sealed messages */
+    bool is_from_witness;    /* the sender is a witness, which is never trusted */
     struct page_position *position; /* may be NULL; inbound_prepare sets it for a group's message */
     bool *wants_groups; /* may be NULL; inbound_prepare sets it, and inbound_answer reads it */
 };

@@ -55,11 +55,11 @@ enum second_region group_second_region(const Redoubt__Group *group, const Redoub
     const uint64_t stamp = needed_stamp(secret, version_id);
     enum second_region ret = SECOND_REGION_SILENT;
 
-    if (config->n_members == 1) {
+    if (group_count_participants(config) == 1) {
         return SECOND_REGION_HAS_IT;
     }
-    for (size_t i = 0; i < config->n_members; i++) {
-        const char *region = config->members[i]->region;
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        const char *region = group_participant(config, i)->region;
         const Redoubt__GroupPeer *peer = group_peer(log, region);
         /* A silent member may be destroyed, whatever it has confirmed before. */
         if (strcmp(region, self) == 0 ||

@@ -106,6 +106,7 @@ static void check_names(const struct config *config, struct findings *findings) 
     if (code == OK) {
         code = tls_cert_name(config->peer_cert, &name, &err);
     }
+    code = code == OK ? certificates_check_kind(config, &err) : code;
     if (code == OK && config->raft_listen[0] != '\0' && config->region[0] != '\0' && id != 0) {
         code = transport_identity_load(&files, config->region, id, &context, &err);
     }

@@ -102,6 +102,21 @@ static enum errc open_api(struct certificates *certificates, struct err *err) {
     return code;
 }
 
+enum errc certificates_check_kind(const struct config *config, struct err *err) {
+    struct tls_name name;
+    struct err ignored; /* other checks report a certificate that names no region */
+
+    if (tls_cert_name(config->peer_cert, &name, &ignored) != OK ||
+        name.is_witness == config->is_witness) {
+        return OK;
+    }
+    return err_set(err, ERR_INVALID_PARAMETER,
+                   name.is_witness ? "%s is the certificate of a witness: set [node] witness = true"
+                                   : "%s is the certificate of a full region, and must not be on a "
+                                     "witness: create one with `redoubt region cert --witness`",
+                   config->peer_cert);
+}
+
 enum errc certificates_open(struct certificates *certificates, const struct config *config,
                             struct err *err) {
     const struct tls_files files = certificates_peer_files(config);
@@ -111,6 +126,7 @@ enum errc certificates_open(struct certificates *certificates, const struct conf
     read_stamps(config, certificates->read); /* first: what changes from now on is seen */
     memcpy(certificates->seen, certificates->read, sizeof(certificates->seen));
     code = tls_server_new_open(&files, &certificates->peer, err);
+    code = code == OK ? certificates_check_kind(config, err) : code;
     if (code == OK) {
         metric_set_at(METRIC_CERTIFICATE_REFUSED, METRIC_CERTIFICATE_PEER, 0);
         code = open_api(certificates, err);
@@ -152,6 +168,7 @@ static bool reload_peer(struct certificates *certificates) {
                        "the certificate is for region %s, but this node is in region %s",
                        name.region, config->region);
     }
+    code = code == OK ? certificates_check_kind(config, &err) : code;
     code = code == OK ? check_life(config->peer_cert, &end_s, &err) : code;
     if (code == OK) {
         code = tls_reload(certificates->peer, &files, &err);

@@ -42,4 +42,7 @@ MUSTCHECK bool certificates_check(struct certificates *certificates);
 /* Returns whether the peer listener has taken its files. */
 bool certificates_reload(struct certificates *certificates);
 
+/* Returns ERR_INVALID_PARAMETER if [peer] cert and [node] witness contradict each other. */
+MUSTCHECK enum errc certificates_check_kind(const struct config *config, struct err *err);
+
 #endif

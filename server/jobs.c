@@ -40,7 +40,8 @@ void jobs_start(struct parts *parts) {
                                   .keyring = service->keyring,
                                   .peers = service->peers,
                                   .regions = service->regions,
-                                  .shares_identities = service->identity_home != NULL};
+                                  .shares_identities = service->identity_home != NULL,
+                                  .is_witness = service->is_witness};
     const struct job_binding bindings[JOB_KINDS] = {
         [JOB_ACCESS_DAYS] = {access_days_job, service},
         [JOB_BACKLOG] = {backlog_job, service->board},

@@ -50,7 +50,7 @@ static bool has_identities(struct engine *engine) {
 static bool obtain_identities(struct parts *parts) {
     struct service *service = &parts->service;
 
-    if (has_identities(service->engine)) {
+    if (service->is_witness || has_identities(service->engine)) {
         atomic_store(&service->awaits_identities, false);
         return true;
     }
@@ -68,8 +68,8 @@ static bool obtain_identities(struct parts *parts) {
 /* Reads of secrets wait until the region has heard from its peers. They would wait for a timeout if
  * a test killed a peer before that. Returns true if reads no longer wait. */
 static bool contact_peers(const struct service *service) {
-    if (confirmation_is_over(service->confirmation, service->engine, service->regions,
-                             service->world)) {
+    if (service->is_witness || confirmation_is_over(service->confirmation, service->engine,
+                                                    service->regions, service->world)) {
         return true;
     }
     if (node_is_leader(service->node)) {

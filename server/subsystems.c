@@ -125,9 +125,12 @@ static void say_that_the_index_is_built(void *arg) {
 
 static enum errc open_store(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
+    const uint64_t cache_bytes = (uint64_t)config->cache_mib << 20;
     char path[SERVER_PATH];
+    /* No client reads a witness. */
     struct engine_options options = {.path = path,
-                                     .cache_bytes = (uint64_t)config->cache_mib << 20,
+                                     .cache_bytes =
+                                         config->is_witness ? cache_bytes / 8 : cache_bytes,
                                      .on_index_build = say_that_the_index_is_built};
     bool was_switched = false;
     enum errc code;
@@ -244,7 +247,7 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
         struct listener_options options;
     } listeners[] = {
         {"[api] listen: ",
-         {.address = config->api_listen,
+         {.address = config->is_witness ? "" : config->api_listen,
           .tls = parts->certificates.api,
           .body_max = LIMIT_HTTP_BODY,
           .connections_max = connections.api,
@@ -598,12 +601,13 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .dev_socket = faults != NULL ? getenv(FAULT_SOCKET_VARIABLE) : NULL,
                     .joins_by_certificate = config->join_by_certificate,
                     .confirmation = &parts->confirmation,
-                    .awaits_identities = true,
+                    .is_witness = config->is_witness,
+                    .awaits_identities = !config->is_witness,
                     .quotas = &config->quotas,
                     .peer_ca_key = given(config->peer_ca_key)},
     };
     server_place_access(config, &parts->access);
-    parts->service.api_url = parts->access.url;
+    parts->service.api_url = config->is_witness ? NULL : parts->access.url;
     if (test != NULL) {
         parts->test_world = world_shifted(&test->clock_offset_ms);
         parts->service.world = &parts->test_world;

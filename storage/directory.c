@@ -106,6 +106,8 @@ static void newer_parts_of(const Redoubt__DirectoryEntry *entry, struct parts *r
                               entry->open_id_provider->id};
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE) {
         *ret = (struct parts){DIRECTORY_MACHINE, entry->machine->account, entry->machine->name};
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_WITNESS_KEY) {
+        *ret = (struct parts){DIRECTORY_WITNESS_KEY, "", WITNESS_KEY_ID};
     }
 }
 
@@ -287,6 +289,12 @@ bool directory_secret(const Redoubt__DirectoryEntry *entry, struct directory_sec
         ret->what = "machine authority";
         ret->id = entry->machine->id;
         ret->sealed = &entry->machine->authority;
+        return true;
+    }
+    if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_WITNESS_KEY) {
+        ret->what = "witness key";
+        ret->id = WITNESS_KEY_ID;
+        ret->sealed = &entry->witness_key->secret;
         return true;
     }
     return false;

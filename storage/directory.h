@@ -12,6 +12,9 @@
 #include "storage/txn.h"
 #include "storage/view.h"
 
+/* The directory has at most one entry of the kind DIRECTORY_WITNESS_KEY. */
+#define WITNESS_KEY_ID "1"
+
 enum directory_kind {
 #define X(symbol, field, type, word, has_account, level) DIRECTORY_##symbol,
 #include "storage/directory.def"

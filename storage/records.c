@@ -65,6 +65,10 @@ static const ProtobufCMessageDescriptor *record_descriptor(enum record_kind kind
         return &redoubt__group__descriptor;
     case RECORD_LOST_CHANGES:
         return &redoubt__lost_changes__descriptor;
+    case RECORD_SEALED_ITEM:
+        return &redoubt__sealed_item__descriptor;
+    case RECORD_SEALED_PART:
+        return &redoubt__sealed_part__descriptor;
     case RECORD_GROUP_LOG:
         return &redoubt__group_log__descriptor;
     case RECORD_GROUP_CHANGE:

@@ -114,14 +114,18 @@ enum errc member_keys_check(struct op_context *context, const Redoubt__SecretRef
         unable = unable == NULL && !is_able ? region : unable;
         n_able -= is_able ? 0 : 1;
     }
-    if (code != OK || n_able >= group_majority(config)) {
+    /* A witness stores every secret, so each full member may have to take it over from there. */
+    const bool needs_all = config->n_witnesses > 0;
+
+    if (code != OK || unable == NULL || (!needs_all && n_able >= group_majority(config))) {
         return code;
     }
     return err_set(
         context->err, ERR_INVALID_PARAMETER,
-        "Nothing was written, because no majority of failover group %s could store the "
+        "Nothing was written, because %s of failover group %s could store the "
         "secret. KMS key %.200s has no counterpart in region %s. Use a multi-Region key "
         "or an alias that exists in every member region, or add the key to the group with "
         "redoubt failover-group update --add-key, or map it with --map-key.",
-        config->name, grouped->key->name, unable);
+        needs_all ? "not every full member" : "no majority", config->name, grouped->key->name,
+        unable);
 }

@@ -1,4 +1,5 @@
-/* Refuses a KMS key under which no majority of a failover group could store a secret.
+/* Refuses a KMS key under which no majority of a failover group could store a secret. In a group
+ * with a witness, every full member must be able to store it.
  *
  * Such a secret would be applied at the primary but never acknowledged. It would also stay pending
  * in the other members, which could then not take over. Worker threads. */

@@ -95,7 +95,8 @@ static enum errc set_link_faults(struct task *task) {
     }
     enum errc code = faults_read(task->http->body.data, task->http->body.len, links, &n, task->err);
     for (size_t i = 0; code == OK && i < n; i++) {
-        if (links[i].node == 0 && !peer_client_knows(service->peers, links[i].region)) {
+        if (links[i].node == 0 && !peer_client_knows(service->peers, links[i].region) &&
+            !peer_regions_have_witness(service->regions, links[i].region)) {
             code = err_set(task->err, ERR_INVALID_PARAMETER, "%s is not a peer of this region.",
                            links[i].region);
         }

@@ -92,6 +92,7 @@ static void ask(struct gathering *gathering, const char *region, uint64_t node,
                                    .node = node,
                                    .op = op,
                                    .in = &in,
+                                   .may_be_to_witness = true,
                                    .timeout_ms =
                                        op == &op_admin_read_node_status ? NODE_MS : REGION_MS};
 
@@ -266,8 +267,10 @@ static enum errc fill_region(const struct gathering *gathering, struct overview_
     struct replication_report *report = calloc(1, sizeof(*report));
     enum errc code = report == NULL ? ERR_NO_MEMORY : replication_regions_read(service, report);
 
-    *ret =
-        (struct overview_region){.answers = true, .leader = status->leader, .level = status->level};
+    *ret = (struct overview_region){.is_witness = service->is_witness,
+                                    .answers = true,
+                                    .leader = status->leader,
+                                    .level = status->level};
     (void)snprintf(ret->region, sizeof(ret->region), "%s", service->region);
     for (size_t i = 0; i < status->n_members; i++) {
         fill_node(gathering, service, status, &status->members[i], &ret->nodes[ret->n_nodes++]);
@@ -368,7 +371,7 @@ const struct op op_admin_relay_region_status = {
 static void ask_peer(void *arg, const struct peer_region *region) {
     struct gathering *gathering = arg;
 
-    if (peer_region_is_peer(region) && !peer_region_is_cloud(region) &&
+    if (peer_region_can_be_called(region) && !peer_region_is_cloud(region) &&
         gathering->n < OVERVIEW_REGIONS) {
         ask(gathering, region->name, 0, &op_admin_read_region_status);
     }
@@ -479,6 +482,9 @@ static enum errc merge_regions(struct task *task) {
             continue; /* a follower's report, which fill_region reads */
         }
         fill_asked(call, region);
+        region->is_witness =
+            call->node != 0 ? task->service->is_witness
+                            : peer_regions_have_witness(task->service->regions, region->region);
         if (call->node != 0 && !region->answers) {
             overview_region_fini(region);
             continue; /* the leader did not report, so fill_region is used below */
@@ -509,7 +515,7 @@ static enum errc read_status(struct task *task) {
         return code;
     }
     gathering->overview = task->out;
-    if (!admin_how_has(in->how, "here")) {
+    if (!admin_how_has(in->how, "here") && !task->service->is_witness) {
         peer_regions_each(task->service->regions, ask_peer, gathering);
     }
     if (gathering->status->leader != 0 && !is_leader(gathering)) {

@@ -28,7 +28,8 @@ OP_IN_SUBSET(introduce, INTRODUCE_IN)
     OUT_MEMBER(X, STR, name)                                                                       \
     OUT_MEMBER(X, STR, addresses)                                                                  \
     OUT_MEMBER(X, BOOL, added)                                                                     \
-    OUT_MEMBER(X, BOOL, paused) OUT_MEMBER(X, BOOL, removed) OUT_MEMBER(X, BOOL, isolated)
+    OUT_MEMBER(X, BOOL, paused)                                                                    \
+    OUT_MEMBER(X, BOOL, removed) OUT_MEMBER(X, BOOL, isolated) OUT_MEMBER(X, BOOL, witness)
 OP_PART(ROW)
 
 #define LIST_OUT(X) OUT_MEMBER(X, STR, region) OUT_LIST(X, regions, part_shape)
@@ -54,6 +55,12 @@ static enum errc check_no_group(struct task *task, const char *region) {
         const char *name = group->config->name;
         const bool is_pair = group->config->n_members == 2;
 
+        if (!group->is_leaving && group_find_witness(group->config, region) != NULL) {
+            return err_set(task->err, ERR_INVALID_REQUEST,
+                           "%s is a witness of the failover group %s. First run: redoubt "
+                           "failover-group update %s --remove-witness %s",
+                           region, name, name, region);
+        }
         if (!group->is_leaving && group_find_member(group->config, region) != NULL) {
             return err_set(task->err, ERR_INVALID_REQUEST,
                            "%s is a member of the failover group %s, so it must stay a trusted "
@@ -98,7 +105,8 @@ static void list_region(void *arg, const struct peer_region *region) {
             .added = op_bool(region->added != NULL || region->configured == NULL),
             .paused = op_bool(region->is_paused),
             .removed = op_bool(region->is_removed),
-            .isolated = {.present = region->is_isolated, .value = true}};
+            .isolated = {.present = region->is_isolated, .value = true},
+            .witness = {.present = region->is_witness, .value = true}};
     }
 }
 
@@ -135,7 +143,7 @@ static enum errc set_paused(struct task *task) {
 
     peer.has_paused = true;
     peer.paused = task->context->op == &op_admin_pause_region;
-    return peer_regions_know(task->service->regions, in->region)
+    return peer_regions_can_call(task->service->regions, in->region)
                ? set_peer(task, &peer)
                : err_set(task->err, ERR_RESOURCE_NOT_FOUND, "%s is not a peer of this region.",
                          in->region);
@@ -171,6 +179,9 @@ static enum errc propose_addresses(struct task *task) {
     enum errc code =
         asks_isolation(in) ? task_require_level(task, LEVEL_OF_PEER_MARKS, "An isolated peer") : OK;
 
+    if (code == OK && peer_addresses_are_of_witness(in->addresses)) {
+        code = task_require_level(task, LEVEL_OF_WITNESSES, "A witness");
+    }
     if (code == OK && cloud_address_read(in->addresses, &address, &ignored) == OK &&
         address.is_without_policies) {
         code = task_require_level(task, LEVEL_OF_POLICY_CHOICE, "policies=no");
@@ -243,7 +254,16 @@ static enum errc check_addition(struct task *task) {
         return err_set(task->err, ERR_MALFORMED,
                        "\"how\" must be isolated or trusted, or be left out.");
     }
-    if (code == OK && !peer_regions_know(regions, in->region) &&
+    if (code == OK && peer_regions_can_call(regions, in->region) &&
+        peer_regions_have_witness(regions, in->region) !=
+            peer_addresses_are_of_witness(in->addresses)) {
+        return err_set(
+            task->err, ERR_RESOURCE_EXISTS,
+            "%s is %s of this region. To change that, first run: redoubt region remove %s",
+            in->region, peer_addresses_are_of_witness(in->addresses) ? "a full peer" : "a witness",
+            in->region);
+    }
+    if (code == OK && !peer_regions_can_call(regions, in->region) &&
         peer_regions_count(regions) >= LIMIT_PEERS) {
         return err_set(task->err, ERR_LIMIT_EXCEEDED,
                        "This region already has %d peers, which is the limit.", LIMIT_PEERS);
@@ -291,7 +311,8 @@ const struct op op_admin_add_region = {
 
 /* `redoubt invite` announces a new region to the peers that share its identities. Although the
  * calling region is fully trusted, it may only add a Redoubt region under an unused name. It cannot
- * change an existing peer or undo a removal. */
+ * change an existing peer or undo a removal. It may move a witness, which gets only sealed items.
+ */
 static enum errc introduce_region(struct task *task) {
     const struct in *in = task->in;
     Redoubt__Peer *record = NULL;
@@ -301,7 +322,8 @@ static enum errc introduce_region(struct task *task) {
         return err_set(task->err, ERR_ACCESS_DENIED, "Another region cannot add an aws: peer.");
     }
     code = code == OK ? read_record(task, &record) : code;
-    if (code != OK || (record == NULL && !peer_regions_know(task->service->regions, in->region))) {
+    if (code != OK || (record == NULL && !peer_regions_know(task->service->regions, in->region)) ||
+        peer_regions_have_witness(task->service->regions, in->region)) {
         return code == OK ? propose_addresses(task) : code;
     }
     if (record != NULL && record->addresses != NULL &&
@@ -317,7 +339,8 @@ static enum errc check_introducer(struct task *task) {
     struct in *in = task->in;
 
     in->principal = task->via == VIA_PEER ? task->peer_region : in->principal;
-    if (!region_name_is_valid(in->principal) || task->service->identity_home == NULL) {
+    if (!region_name_is_valid(in->principal) ||
+        (task->service->identity_home == NULL && !task->service->is_witness)) {
         task->record.is_skipped = true;
         return err_set(
             task->err, ERR_ACCESS_DENIED,

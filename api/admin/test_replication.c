@@ -45,6 +45,7 @@ OP_IN(IN)
     OUT_MEMBER(X, INT, epoch)                                                                      \
     OUT_MEMBER(X, INT, revision)                                                                   \
     OUT_MEMBER(X, INT, deactivations)                                                              \
+    OUT_MEMBER(X, BOOL, witness)                                                                   \
     OUT_MEMBER(X, INT, groups)                                                                     \
     OUT_MEMBER(X, STR, group)
 OP_OUT(OUT)
@@ -58,9 +59,12 @@ static enum errc describe_identities(struct task *task) {
     const enum errc code = directory_head(task->view, task->service->region, &head);
 
     /* The reply has no home while the region cannot tell how new its identities are. */
-    if (head != NULL && !directory_is_moving(head) &&
-        !directory_awaits_setting(head, task->service->region, task->service->identity_home) &&
-        directory_reached(head, task->service->region, &reached)) {
+    if (task->service->is_witness) {
+        out->witness = op_bool(true);
+    } else if (head != NULL && !directory_is_moving(head) &&
+               !directory_awaits_setting(head, task->service->region,
+                                         task->service->identity_home) &&
+               directory_reached(head, task->service->region, &reached)) {
         out->home = arena_strdup(task->arena, head->home);
         out->epoch = op_int((int64_t)reached.epoch);
         out->revision = op_int((int64_t)reached.revision);

@@ -72,6 +72,7 @@ static void add_question(struct witnesses *witnesses, const char *witness) {
     const struct task_call spec = {.region = witness,
                                    .op = &op_admin_probe_region,
                                    .in = &witnesses->question,
+                                   .may_be_to_witness = true,
                                    .timeout_ms = witnesses->question.how != NULL ? QUICK_QUESTION_MS
                                                                                  : QUESTION_MS};
 
@@ -84,7 +85,7 @@ static void add_question(struct witnesses *witnesses, const char *witness) {
 static void add_peer(void *arg, const struct peer_region *peer) {
     struct witnesses *witnesses = arg;
 
-    if (peer_region_is_peer(peer) && !peer_region_is_cloud(peer) &&
+    if (peer_region_can_be_called(peer) && !peer_region_is_cloud(peer) &&
         strcmp(peer->name, witnesses->question.region) != 0) {
         add_question(witnesses, peer->name);
     }
@@ -116,7 +117,7 @@ enum errc witnesses_ask_about_silent(struct task *task, const struct overview *o
         const bool can_testify = witness->answers && strcmp(witness->region, overview->region) != 0;
 
         for (size_t k = 0; can_testify && k < overview->n_regions; k++) {
-            if (!overview->regions[k].answers) {
+            if (!overview->regions[k].answers && !overview->regions[k].is_witness) {
                 witnesses->question = (struct in){overview->regions[k].region, WITNESS_QUICK};
                 add_question(witnesses, witness->region);
             }

@@ -21,6 +21,7 @@ struct exchange {
     char remote[REMOTE_TEXT];
     char peer_region[LIMIT_REGION_NAME + 1];
     uint64_t peer_node;
+    bool is_peer_witness;
     bool is_encrypted;
     bool is_last; /* the connection ends after the answer */
     void (*on_ending)(void *arg);
@@ -44,6 +45,7 @@ struct exchange *exchange_new(struct connection *connection) {
     memcpy(exchange->remote, connection->remote, sizeof(exchange->remote));
     memcpy(exchange->peer_region, connection->peer_region, sizeof(exchange->peer_region));
     exchange->peer_node = connection->peer_node;
+    exchange->is_peer_witness = connection->is_peer_witness;
     exchange->is_encrypted = connection->listener->options.tls != NULL;
     exchange->is_last = connection->is_anonymous;
     exchange->on_ending = NULL;
@@ -99,6 +101,10 @@ struct worker *exchange_worker(const struct exchange *exchange) {
 
 const char *exchange_peer_region(const struct exchange *exchange) {
     return exchange->peer_region;
+}
+
+bool exchange_peer_is_witness(const struct exchange *exchange) {
+    return exchange->is_peer_witness;
 }
 
 uint64_t exchange_peer_node(const struct exchange *exchange) {

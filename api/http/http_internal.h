@@ -173,6 +173,7 @@ struct connection {
     char remote[REMOTE_TEXT];
     char peer_region[LIMIT_REGION_NAME + 1];
     uint64_t peer_node;
+    bool is_peer_witness;
     bool is_anonymous; /* counted as such */
 };
 

@@ -92,6 +92,7 @@ const struct http_request *exchange_request(const struct exchange *exchange);
 struct worker *exchange_worker(const struct exchange *exchange);
 /* The region of the peer's certificate; "" on listeners without one. */
 const char *exchange_peer_region(const struct exchange *exchange);
+bool exchange_peer_is_witness(const struct exchange *exchange);
 /* The node that it names; 0: none. */
 uint64_t exchange_peer_node(const struct exchange *exchange);
 /* Text of the client's address; "uid N" of who is at the other end of a local socket. */

@@ -30,7 +30,8 @@
 #include <string.h>
 
 static bool is_own_node(const struct exchange *exchange, const struct service *service) {
-    return strcmp(exchange_peer_region(exchange), service->region) == 0;
+    return strcmp(exchange_peer_region(exchange), service->region) == 0 &&
+           exchange_peer_is_witness(exchange) == service->is_witness;
 }
 
 /* --- POST /v1/forward --- */
@@ -99,19 +100,24 @@ static void ca_handle(struct exchange *exchange, const struct service *service) 
 
 /* --- the listener --- */
 
+enum { WITNESS_BOTH_WAYS = PEER_WITNESS | PEER_TO_WITNESS };
+
 const struct peer_path peer_paths[] = {
     {"POST", "/v1/forward", PEER_REGIONS | PEER_NODES, .handle = forward_handle},
-    {"GET", PEER_REGION_PATH, PEER_REGIONS, .handle = region_handle},
-    {"POST", LINK_PROBE_PATH, PEER_REGIONS, .handle = ping_handle},
-    {"POST", LINK_RETRY_PATH, PEER_REGIONS, .handle = ping_handle},
-    {"POST", PEER_VITALS_PATH, PEER_REGIONS | PEER_NODES, .handle = vitals_handle},
-    {"POST", "/v1/replicate", PEER_REGIONS, .handle = replicate_handle},
+    {"GET", PEER_REGION_PATH, PEER_REGIONS | PEER_TO_WITNESS, .handle = region_handle},
+    {"POST", LINK_PROBE_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = ping_handle},
+    {"POST", LINK_RETRY_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = ping_handle},
+    {"POST", PEER_VITALS_PATH, PEER_REGIONS | PEER_NODES | WITNESS_BOTH_WAYS,
+     .handle = vitals_handle},
+    {"POST", "/v1/replicate", PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = replicate_handle},
     {"POST", "/v1/replicate/for", PEER_NODES, .handle = replicate_for_handle},
     {"POST", COMPARE_PATH, PEER_REGIONS, .handle = compare_handle},
     {"POST", COMPARE_PAGE_PATH, PEER_REGIONS, .op = &op_admin_compare_replicas},
     {"POST", "/v1/promotions/notices", PEER_REGIONS, .op = &op_admin_read_waiting_notices},
-    {"POST", "/v1/promotions/witness", PEER_REGIONS, .op = &op_admin_probe_region},
-    {"POST", "/v1/overview/region", PEER_REGIONS, .op = &op_admin_read_region_status},
+    {"POST", "/v1/promotions/witness", PEER_REGIONS | PEER_TO_WITNESS,
+     .op = &op_admin_probe_region},
+    {"POST", "/v1/overview/region", PEER_REGIONS | PEER_TO_WITNESS,
+     .op = &op_admin_read_region_status},
     {"POST", "/v1/overview/relay", PEER_REGIONS, .op = &op_admin_relay_region_status},
     {"POST", "/v1/overwritten/check", PEER_REGIONS, .op = &op_admin_check_overwrite},
     {"POST", PRIMARIES_PATH, PEER_REGIONS, .handle = primaries_handle},
@@ -125,9 +131,10 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/machines/revoke", PEER_TRUSTED, .op = &op_admin_revoke_machine},
     {"POST", "/v1/console/redeem", PEER_TRUSTED, .op = &op_admin_redeem_console_link},
     {"POST", "/v1/endpoints", PEER_TRUSTED, .op = &op_admin_list_endpoints},
-    {"POST", "/v1/regions/introduce", PEER_TRUSTED, .op = &op_admin_introduce_region},
+    {"POST", "/v1/regions/introduce", PEER_TRUSTED | PEER_TO_WITNESS,
+     .op = &op_admin_introduce_region},
     {"POST", "/v1/groups/list", PEER_TRUSTED, .op = &op_admin_list_failover_groups},
-    {"POST", "/v1/groups/state", PEER_TRUSTED, .op = &op_admin_read_group_state},
+    {"POST", "/v1/groups/state", PEER_TRUSTED | PEER_TO_WITNESS, .op = &op_admin_read_group_state},
     {"POST", "/v1/groups/check", PEER_TRUSTED, .op = &op_admin_check_group_member},
     {"POST", "/v1/groups/matches", PEER_TRUSTED, .op = &op_admin_list_key_matches},
     {"POST", "/v1/groups/drill", PEER_TRUSTED, .op = &op_admin_test_group_member},
@@ -136,7 +143,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/groups/resolve", PEER_TRUSTED, .op = &op_admin_resolve_group_conflict},
     {"POST", "/v1/groups/value", PEER_TRUSTED, .op = &op_admin_restore_group_value},
     {"POST", ACCESS_DAYS_PATH, PEER_TRUSTED, .op = &op_admin_store_access_days},
-    {"POST", GROUP_PROBE_PATH, PEER_TRUSTED, .handle = probe_handle},
+    {"POST", GROUP_PROBE_PATH, PEER_TRUSTED | WITNESS_BOTH_WAYS, .handle = probe_handle},
     {"POST", CURRENCY_PATH, PEER_NODES, .handle = currency_handle},
     {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
     {"POST", KEY_EXCHANGE_PATH, PEER_TRUSTED, .op = &op_admin_exchange_keys},
@@ -180,6 +187,10 @@ static unsigned who_asks(const struct exchange *exchange, const struct service *
         }
         return service->joins_by_certificate && node != 0 ? PEER_NEW | PEER_ANYBODY : PEER_ANYBODY;
     }
+    if (exchange_peer_is_witness(exchange)) {
+        return peer_regions_have_witness(service->regions, region) ? PEER_WITNESS | PEER_ANYBODY
+                                                                   : PEER_ANYBODY;
+    }
     /* An AWS peer has no Redoubt nodes, so a certificate with its name is refused. */
     if (!peer_regions_know(service->regions, region) ||
         peer_regions_have_cloud(service->regions, region)) {
@@ -201,14 +212,19 @@ static void serve(struct exchange *exchange, const struct service *service,
     }
 }
 
-void peer_handle(struct exchange *exchange, void *service) {
+void peer_handle(struct exchange *exchange, void *arg) {
+    const struct service *service = arg;
     const struct http_request *request = exchange_request(exchange);
     unsigned who = who_asks(exchange, service);
     const struct peer_path *row = find_path(request);
 
+    if (service->is_witness && row != NULL && !(row->who & PEER_TO_WITNESS) &&
+        !(who & PEER_NODES)) {
+        who &= PEER_ANYBODY;
+    }
     if (row != NULL && (row->who & who) != 0) {
         serve(exchange, service, row);
-    } else if ((who & (PEER_NODES | PEER_REGIONS)) == 0) {
+    } else if ((who & (PEER_NODES | PEER_REGIONS | PEER_WITNESS)) == 0) {
         response_send_text(exchange, 403, "the certificate of a peer is needed");
     } else if (row == NULL) {
         response_send_text(exchange, 404, "no such path");

@@ -9,11 +9,13 @@
 
 /* The callers that may use a path. */
 enum {
-    PEER_REGIONS = 1,  /* nodes of peer regions */
-    PEER_NODES = 2,    /* members of this region */
-    PEER_ANYBODY = 4,  /* any caller, even without a certificate */
-    PEER_NEW = 8,      /* non-member nodes, if [raft] join_by_certificate is set */
-    PEER_TRUSTED = 16, /* nodes of the peer regions that are not isolated */
+    PEER_REGIONS = 1,     /* nodes of peer regions */
+    PEER_NODES = 2,       /* members of this region */
+    PEER_ANYBODY = 4,     /* any caller, even without a certificate */
+    PEER_NEW = 8,         /* non-member nodes, if [raft] join_by_certificate is set */
+    PEER_TRUSTED = 16,    /* nodes of the peer regions that are not isolated */
+    PEER_WITNESS = 32,    /* a witness */
+    PEER_TO_WITNESS = 64, /* a witness serves its peers at this path too */
 };
 
 /* One path of the listener. A peer region may be hostile: tests/unit/api/peer/peer_rows.c explains

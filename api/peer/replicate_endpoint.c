@@ -26,6 +26,7 @@ struct delivery {
     const char *region;                              /* the sending region; points into `path` */
     /* True if another node of this region forwarded the batch. */
     bool is_handed_on;
+    bool is_from_witness;
     struct proposal *proposal;
     bool is_prerequisite;
     unsigned prerequisites;
@@ -68,16 +69,18 @@ static void delivery_overdue(struct waiter *waiter) {
 static struct inbound_context context_of(struct delivery *delivery) {
     const struct service *service = delivery->waiter.service;
 
-    return (struct inbound_context){
-        .region = service->region,
-        .peer_region = delivery->region,
-        .engine = service->engine,
-        .keyring = service->keyring,
-        .keeps_names = service->keeps_names,
-        .is_trusted = service->identity_home != NULL &&
-                      !peer_regions_is_isolated(service->regions, delivery->region),
-        .wants_groups = &delivery->wants_groups,
-        .world = service->world};
+    return (struct inbound_context){.region = service->region,
+                                    .peer_region = delivery->region,
+                                    .engine = service->engine,
+                                    .keyring = service->keyring,
+                                    .keeps_names = service->keeps_names,
+                                    .is_trusted =
+                                        (service->identity_home != NULL || service->is_witness) &&
+                                        peer_regions_trust(service->regions, delivery->region),
+                                    .is_witness = service->is_witness,
+                                    .is_from_witness = delivery->is_from_witness,
+                                    .wants_groups = &delivery->wants_groups,
+                                    .world = service->world};
 }
 
 /* Audits the rotations that the batch has ended, and the promotions that it reports. The response
@@ -300,6 +303,8 @@ static void delivery_start(struct exchange *exchange, const struct service *serv
         (void)snprintf(delivery->path, sizeof(delivery->path), FOR_PATH "%s", region);
         delivery->region = delivery->path + sizeof(FOR_PATH) - 1;
         delivery->is_handed_on = is_handed_on;
+        delivery->is_from_witness = exchange_peer_is_witness(exchange) ||
+                                    peer_regions_have_witness(service->regions, region);
         delivery->deadline_ms = world_mono_ms(service->world) + LIMIT_REQUEST_MS;
         waiter_start(&delivery->waiter, delivery_begin);
     }
@@ -319,7 +324,7 @@ void replicate_for_handle(struct exchange *exchange, const struct service *servi
         memcpy(region, request->target + before, request->target_len - before);
         region[request->target_len - before] = '\0';
     }
-    if (!peer_regions_know(service->regions, region)) {
+    if (!peer_regions_can_call(service->regions, region)) {
         response_send_text(exchange, 403,
                            "the batch comes from a region that is not a peer of this region");
     } else if (node_trust_admit(exchange, service)) {

@@ -83,8 +83,10 @@ enum errc group_member_summary_read(const struct view *view, const Redoubt__Grou
                                                   note_first_change, &since_ms);
     const bool is_behind = since_ms >= 0;
 
-    *ret = (struct group_member_summary){.is_joining = member->is_joining,
-                                         .is_silent = is_silent(group, peer, now_ms)};
+    *ret = (struct group_member_summary){
+        .is_witness = group_find_witness(group->config, member->region) != NULL,
+        .is_joining = member->is_joining,
+        .is_silent = is_silent(group, peer, now_ms)};
     (void)snprintf(ret->region, sizeof(ret->region), "%s", member->region);
     /* The log keeps only the latest change of each secret. If a secret keeps changing while the
      * member is silent, the first missing row is therefore younger than the member's state. */
@@ -161,7 +163,7 @@ static struct group_votes primary_votes(const struct group_summary *report) {
 static void read_mode(const Redoubt__Group *group, const Redoubt__GroupLog *log, const char *self,
                       struct group_summary *ret) {
     const Redoubt__GroupConfig *config = group->config;
-    const Redoubt__GroupMember *own = group_find_member(config, self);
+    const Redoubt__GroupMember *own = group_find_participant(config, self);
 
     (void)snprintf(ret->acks, sizeof(ret->acks), "%s", config->acks_majority ? "majority" : "1");
     ret->is_automatic = config->is_automatic;
@@ -209,9 +211,12 @@ static enum errc read_group(const struct view *view, const Redoubt__Group *group
     ret->is_writable =
         group_summary_is(ret, GROUP_IS_PRIMARY) ||
         (group_summary_is(ret, GROUP_IS_FOLLOWER) && hears_primary(group, log, now_ms));
-    for (size_t i = 0; code == OK && group_is_led_by(group, self) && i < config->n_members; i++) {
-        if (strcmp(config->members[i]->region, self) != 0 && ret->n_members < LIMIT_GROUP_MEMBERS) {
-            code = group_member_summary_read(view, group, log, config->members[i], now_ms,
+    for (size_t i = 0;
+         code == OK && group_is_led_by(group, self) && i < group_count_participants(config); i++) {
+        const Redoubt__GroupMember *member = group_participant(config, i);
+
+        if (strcmp(member->region, self) != 0 && ret->n_members < LIMIT_GROUP_MEMBERS) {
+            code = group_member_summary_read(view, group, log, member, now_ms,
                                              &ret->members[ret->n_members++]);
         }
     }
@@ -280,17 +285,19 @@ enum errc group_summary_of_identities(struct engine *engine, int64_t now_ms,
 /* --- metrics --- */
 
 static void set_member_metrics(const struct group_summary *report, unsigned place) {
-    int64_t absent = 0, joining = 0, recovering = 0, failed = 0, lag_ms = 0;
+    int64_t absent = 0, joining = 0, recovering = 0, failed = 0, witnesses = 0, lag_ms = 0;
 
     for (size_t i = 0; i < report->n_members; i++) {
         const struct group_member_summary *member = &report->members[i];
         absent += member->is_silent || member->refusal[0] != '\0' ? 1 : 0;
+        witnesses += member->is_witness ? 1 : 0;
         joining += member->is_joining ? 1 : 0;
         recovering += member->is_recovering && !member->is_silent ? 1 : 0;
         failed += (int64_t)member->failed;
         lag_ms = member->lag_ms > lag_ms ? member->lag_ms : lag_ms;
     }
     metric_set_at(METRIC_GROUP_ABSENT, place, absent);
+    metric_set_at(METRIC_GROUP_WITNESSES, place, witnesses);
     metric_set_at(METRIC_GROUP_JOINING, place, joining);
     metric_set_at(METRIC_GROUP_FAILED, place, failed);
     metric_set_at(METRIC_GROUP_LAG, place, lag_ms);
@@ -304,11 +311,11 @@ static void set_member_metrics(const struct group_summary *report, unsigned plac
 
 void group_metrics_set(const struct group_summary *reports, size_t n) {
     static const enum metric gauges[] = {
-        METRIC_GROUP_PRIMARY,   METRIC_GROUP_EPOCH,        METRIC_GROUP_NO_PRIMARY,
-        METRIC_GROUP_ABSENT,    METRIC_GROUP_JOINING,      METRIC_GROUP_FAILED,
-        METRIC_GROUP_LAG,       METRIC_GROUP_CONFLICTS,    METRIC_GROUP_ACKS_MAJORITY,
-        METRIC_GROUP_AUTOMATIC, METRIC_GROUP_NO_MAJORITY,  METRIC_GROUP_RECOVERING,
-        METRIC_GROUP_SPARE,     METRIC_GROUP_CAN_FAIL_OVER};
+        METRIC_GROUP_PRIMARY,   METRIC_GROUP_EPOCH,         METRIC_GROUP_NO_PRIMARY,
+        METRIC_GROUP_ABSENT,    METRIC_GROUP_JOINING,       METRIC_GROUP_FAILED,
+        METRIC_GROUP_LAG,       METRIC_GROUP_CONFLICTS,     METRIC_GROUP_ACKS_MAJORITY,
+        METRIC_GROUP_AUTOMATIC, METRIC_GROUP_NO_MAJORITY,   METRIC_GROUP_RECOVERING,
+        METRIC_GROUP_SPARE,     METRIC_GROUP_CAN_FAIL_OVER, METRIC_GROUP_WITNESSES};
 
     for (size_t i = 0; i < ARRAY_LEN(gauges); i++) {
         metric_unset(gauges[i]);

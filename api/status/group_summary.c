@@ -5,6 +5,7 @@
 #define SELF struct group_member_summary
 static const struct json_member member_members[] = {
     {"region", MEMBER_TEXT, NEEDED(region)},
+    {"witness", MEMBER_FLAG, AT(is_witness)},
     {"in_sync", MEMBER_BOOL, AT(is_in_sync)},
     {"joining", MEMBER_BOOL, AT(is_joining)},
     {"silent", MEMBER_BOOL, AT(is_silent)},

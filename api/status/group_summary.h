@@ -31,7 +31,7 @@ enum {
 struct group_member_summary {
     char region[LIMIT_REGION_NAME + 1];
     bool is_in_sync; /* the member answers and has every change */
-    bool is_joining, is_silent;
+    bool is_witness, is_joining, is_silent;
     bool is_recovering, awaits_answers;  /* see struct group_voter; only if a majority is needed */
     char refusal[GROUP_SUMMARY_REFUSAL]; /* why the member takes no changes; "" if it does */
     uint64_t failed;                     /* secrets that the member could not apply */

@@ -34,7 +34,7 @@ static void probe(struct job *job, struct peer_probes *probes) {
         return;
     }
     call->timeout_ms = TIMEOUT_MS;
-    call->is_probe = true;
+    call->is_probe = call->may_be_to_witness = true;
     call->address = probes->failures; /* retries try the peer's nodes in turn, as one may hang */
     probes->is_running = true;
     peer_regions_note_probes(regions, job_peer(job), probes);
@@ -69,7 +69,7 @@ void link_probes_job(struct job *job, void *arg) {
 
 /* AWS Secrets Manager is not probed, because AWS charges for calls. */
 static bool is_probed(const struct peer_region *region) {
-    return peer_region_is_peer(region) && !peer_region_is_cloud(region);
+    return peer_region_can_be_called(region) && !peer_region_is_cloud(region);
 }
 
 static bool is_settled(const struct peer_probes *probes, uint64_t since_ms) {

@@ -154,6 +154,7 @@ static const struct json_struct link_json = JSON_STRUCT(link_members);
 #define SELF struct overview_region
 static const struct json_member region_members[] = {
     {"region", MEMBER_TEXT, NEEDED(region)},
+    {"witness", MEMBER_FLAG, AT(is_witness)},
     {"answers", MEMBER_BOOL, AT(answers)},
     {"why", MEMBER_TEXT, AT(why)},
     {"reached_by", MEMBER_TEXT, AT(reached_by)},

@@ -120,6 +120,7 @@ struct overview_probe {
 
 struct overview_region {
     char region[LIMIT_REGION_NAME + 1];
+    bool is_witness; /* the region that has asked decides this, whatever the report says */
     bool answers;
     char why[OVERVIEW_WHY]; /* why the region did not answer */
     /* A peer that still reaches the region, although the region did not answer this request. */
@@ -224,7 +225,7 @@ const char *overview_node_host(const struct overview_node *node, char out[LIMIT_
 const char *overview_node_name(const struct overview_node *node, char out[OVERVIEW_NODE_NAME]);
 
 /* Returns the report about `group` that counts: the one with the highest epoch, preferably by the
- * primary. Returns NULL if no region reports as a member of the group. */
+ * primary. Returns NULL if no region reports as a full member of the group. */
 const struct group_summary *overview_group_source(const struct overview *overview,
                                                   const struct group_summary *group);
 /* `group` must be a result of overview_group_source. */

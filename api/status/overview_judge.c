@@ -123,8 +123,8 @@ static void judge_certificate(struct judge *judge, const struct overview_node *n
     }
     ADVISE(judge, "Install a new certificate, and send SIGHUP to the server.");
     if (strcmp(node->certificate, "peer") == 0) {
-        ADVISE(judge, " To create one: redoubt region cert --node %016" PRIx64 " --region %s ...",
-               node->id, judge->region->region);
+        ADVISE(judge, " To create one: redoubt region cert --node %016" PRIx64 " --region %s%s ...",
+               node->id, judge->region->region, judge->region->is_witness ? " --witness" : "");
     }
 }
 
@@ -553,16 +553,22 @@ static void judge_nodes_and_backups(struct judge *judge) {
     }
     judge->node = 0;
     judge_group(judge);
-    judge_leader_checks(judge);
-    judge_backup(judge);
+    if (!region->is_witness) {
+        judge_leader_checks(judge);
+        judge_backup(judge);
+    }
 }
 
 static void judge_region(struct judge *judge) {
     if (!judge->region->answers) {
-        judge_silence(judge);
+        (judge->region->is_witness ? judge_witness_silence : judge_silence)(judge);
         return;
     }
     judge_nodes_and_backups(judge);
+    if (judge->region->is_witness) {
+        judge_witness_links(judge);
+        return;
+    }
     judge_peers(judge);
     judge_failover_groups(judge);
     judge_identities(judge);

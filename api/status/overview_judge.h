@@ -66,4 +66,8 @@ void judge_identities(struct judge *judge);
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);
 
+/* overview_judge_witnesses.c */
+void judge_witness_silence(struct judge *judge);
+void judge_witness_links(struct judge *judge);
+
 #endif

@@ -38,7 +38,8 @@ const struct group_summary *overview_group_source(const struct overview *overvie
 
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct group_summary *report = judge_find_group(&overview->regions[i], group);
-        if (report != NULL && (best == NULL || judge_knows_more(report, best))) {
+        if (report != NULL && !overview->regions[i].is_witness &&
+            (best == NULL || judge_knows_more(report, best))) {
             best = report;
         }
     }

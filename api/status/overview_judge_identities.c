@@ -15,7 +15,8 @@ static const struct group_summary *find_source(const struct overview *overview) 
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct identities_summary *report = &overview->regions[i].checks.identities;
 
-        if (report->is_grouped && (best == NULL || judge_knows_more(&report->group, best))) {
+        if (report->is_grouped && !overview->regions[i].is_witness &&
+            (best == NULL || judge_knows_more(&report->group, best))) {
             best = &report->group;
         }
     }

@@ -45,9 +45,10 @@ void judge_conclude_groups(struct overview *overview) {
     for (size_t i = 0; i < overview->n_regions; i++) {
         for (size_t k = 0; k < overview->regions[i].n_groups; k++) {
             struct group_summary *group = &overview->regions[i].groups[k];
+            const struct group_summary *source = overview_group_source(overview, group);
 
-            if (group_summary_needs_majority(group) && group_summary_is_member(group)) {
-                const struct group_summary *source = overview_group_source(overview, group);
+            if (group_summary_needs_majority(group) && group_summary_is_member(group) &&
+                source != NULL) {
                 const struct group_votes votes = count_votes(overview, source);
 
                 group_summary_conclude(group, &votes, group_summary_is(source, GROUP_IS_PRIMARY));

@@ -153,13 +153,21 @@ static void add_links_from(struct overview *overview, const char *from) {
                 add_link(overview, from, sender->others[i].region);
             }
         }
+        for (size_t i = 0; i < overview->n_regions; i++) {
+            const char *to = overview->regions[i].region;
+
+            if (overview->regions[i].is_witness && overview_find_probe(sender, to) != NULL) {
+                add_link(overview, from, to);
+            }
+        }
         return;
     }
     for (size_t i = 0; i < overview->n_regions; i++) {
         const char *to = overview->regions[i].region;
         const struct overview_region *receiver = find_report(overview, to);
         if (strcmp(from, to) != 0 && (receiver == NULL || receiver->n_others == 0 ||
-                                      overview_find_replication(receiver, from) != NULL)) {
+                                      overview_find_replication(receiver, from) != NULL ||
+                                      overview_find_probe(receiver, from) != NULL)) {
             add_link(overview, from, to);
         }
     }

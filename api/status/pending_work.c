@@ -160,7 +160,8 @@ static void check_destination(struct search *search, const char *to) {
     const char *from = search->service->region;
     bool is_confirmed = false;
 
-    if (!counts(search, to) || !peer_client_knows(search->service->peers, to)) {
+    if (search->service->is_witness || !counts(search, to) ||
+        !peer_client_knows(search->service->peers, to)) {
         return;
     }
     if (test_holds_failure(search->holds, from, to, NULL) && !search->query->ignores_faults) {
@@ -261,7 +262,7 @@ static void check_pending_names(const struct search *search, const Redoubt__Grou
 static void check_member(struct search *search, const Redoubt__Group *group,
                          const Redoubt__GroupPeer *peer, uint64_t target) {
     const struct pending_query *query = search->query;
-    const Redoubt__GroupMember *member = group_find_member(group->config, peer->region);
+    const Redoubt__GroupMember *member = group_find_participant(group->config, peer->region);
     const char *name = group->config->name;
 
     if (has_filter(search)) {

@@ -27,6 +27,7 @@ struct job_host {
     struct peer_client *peers;
     struct peer_regions *regions; /* may be NULL */
     bool shares_identities;
+    bool is_witness;
 };
 
 /* The reason why a wait has ended. Only JOB_OVER is false. */

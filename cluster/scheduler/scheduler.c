@@ -42,8 +42,10 @@ static void want_peer(void *arg, const struct peer_region *region) {
     const unsigned unmet = (peer_region_is_cloud(region) ? PEER_RUNS_REDOUBT : 0) |
                            (region->is_isolated ? PEER_NOT_ISOLATED : 0) |
                            (region->is_paused ? PEER_NOT_PAUSED : 0);
+    const bool is_wanted = peer_region_is_peer(region) ||
+                           (peer_region_is_witness(region) && (wanted->conditions & FOR_WITNESSES));
 
-    if (peer_region_is_peer(region) && !(wanted->conditions & unmet) && wanted->n < LIMIT_PEERS) {
+    if (is_wanted && !(wanted->conditions & unmet) && wanted->n < LIMIT_PEERS) {
         memcpy(wanted->peers[wanted->n++], region->name, sizeof(region->name));
     }
 }
@@ -53,7 +55,7 @@ static void find_wanted(const struct job_host *host, const struct job_kind *kind
                         struct wanted *ret) {
     ret->conditions = kind->conditions;
     ret->n = 0;
-    if (!job_kind_may_run(kind, host) ||
+    if (!job_kind_may_run(kind, host) || (host->is_witness && !(kind->conditions & IN_WITNESS)) ||
         (kind->level > 0 && kind->jobs == NULL && !has_level(host->engine, kind->level))) {
         return;
     }

@@ -15,6 +15,8 @@ enum job_condition {
     PEER_RUNS_REDOUBT = 1 << 4, /* the peer is not a region of AWS */
     PEER_NOT_ISOLATED = 1 << 5,
     PEER_NOT_PAUSED = 1 << 6,
+    FOR_WITNESSES = 1 << 7, /* with FOR_PEERS: each witness gets a thread too */
+    IN_WITNESS = 1 << 8,    /* the job also runs in a region that is a witness */
 };
 
 /* One row of jobs.def on this node. */

@@ -19,6 +19,15 @@
 struct ssl_st;
 struct tls_context;
 
+/* A witness's certificate has the name "witness.<region>.redoubt" in place of its region's. A
+ * caller that expects a full region therefore refuses it, and so does every former release. */
+#define TLS_WITNESS_PREFIX "witness."
+struct tls_label {
+    char text[sizeof(TLS_WITNESS_PREFIX) + LIMIT_REGION_NAME];
+};
+/* Returns the name that a region's certificates have before ".redoubt". */
+struct tls_label tls_region_label(const char *region, bool is_witness);
+
 /* Before any other use of OpenSSL: its memory is wiped when it is given back. */
 void tls_global_init(void);
 
@@ -56,6 +65,8 @@ MUSTCHECK bool tls_peer_region(const struct ssl_st *session, char *out, size_t o
 /* The node in it; 0 when it names none. */
 uint64_t tls_peer_node(const struct ssl_st *session);
 
+bool tls_peer_is_witness(const struct ssl_st *session);
+
 /* The client showed no certificate at all. */
 bool tls_peer_is_anonymous(const struct ssl_st *session);
 
@@ -63,6 +74,7 @@ bool tls_peer_is_anonymous(const struct ssl_st *session);
 struct tls_name {
     char region[LIMIT_REGION_NAME + 1];
     uint64_t node;
+    bool is_witness;
 };
 /* ERR_INVALID_PARAMETER: it names no region. ERR_IO, ERR_CRYPTO. */
 MUSTCHECK enum errc tls_cert_name(const char *cert_path, struct tls_name *ret, struct err *err);
@@ -126,6 +138,7 @@ struct tls_order {
     /* Not NULL: for an API listener that clients call by these names or addresses, between commas.
        It names no region, and so opens nothing between nodes. */
     const char *hosts;
+    bool is_witness;
 };
 enum { TLS_HOSTS_MAX = 2048 }; /* characters */
 /* Certificate and key are appended, as PEM. */

@@ -188,7 +188,8 @@ static enum errc write_names(struct buf *out, const struct tls_order *order, str
     char address[INET6_ADDRSTRLEN];
 
     if (order->hosts == NULL) {
-        buf_printf(out, "DNS:%s" TLS_REGION_SUFFIX ",DNS:localhost", order->region);
+        buf_printf(out, "DNS:%s" TLS_REGION_SUFFIX ",DNS:localhost",
+                   tls_region_label(order->region, order->is_witness).text);
     }
     if (order->hosts == NULL && order->node != 0) {
         buf_printf(out, ",DNS:%016" PRIx64 ".%s" TLS_REGION_SUFFIX, order->node, order->region);
@@ -298,7 +299,7 @@ enum errc tls_pair_create(const struct tls_order *order, const char *cert_path,
 enum errc tls_cert_create(const char *ca_cert_path, const char *ca_key_path, const char *region,
                           uint64_t node, const char *cert_path, const char *key_path,
                           struct err *err) {
-    const struct tls_order order = {ca_cert_path, ca_key_path, region, node, NULL};
+    const struct tls_order order = {ca_cert_path, ca_key_path, region, node, NULL, false};
 
     return tls_pair_create(&order, cert_path, key_path, err);
 }

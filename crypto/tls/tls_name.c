@@ -6,6 +6,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -20,6 +21,7 @@ struct names {
     size_t node_region_len;
     uint64_t node;
     unsigned n_regions, n_nodes;
+    bool is_witness;
 };
 
 /* "<16 lower-case digits>." at the front, and not node 0. */
@@ -60,8 +62,11 @@ static void look_at(const GENERAL_NAME *name, struct names *names) {
         names->node_region_len = len - NODE_PREFIX;
         names->n_nodes++;
     } else {
-        names->region = text;
-        names->region_len = len;
+        const size_t prefix = strlen(TLS_WITNESS_PREFIX);
+
+        names->is_witness = len > prefix && memcmp(text, TLS_WITNESS_PREFIX, prefix) == 0;
+        names->region = names->is_witness ? text + prefix : text;
+        names->region_len = names->is_witness ? len - prefix : len;
         names->n_regions++;
     }
 }
@@ -90,6 +95,7 @@ bool tls_name_of(const X509 *cert, struct tls_name *ret) {
         memcpy(ret->region, names.region, names.region_len);
         ret->region[names.region_len] = '\0';
         ret->node = names.n_nodes == 1 ? names.node : 0;
+        ret->is_witness = names.is_witness;
     }
     GENERAL_NAMES_free(all);
     ERR_clear_error();
@@ -124,6 +130,20 @@ uint64_t tls_peer_node(const struct ssl_st *session) {
     struct tls_name name;
 
     return peer_name(session, &name) ? name.node : 0;
+}
+
+bool tls_peer_is_witness(const struct ssl_st *session) {
+    struct tls_name name;
+
+    return peer_name(session, &name) && name.is_witness;
+}
+
+struct tls_label tls_region_label(const char *region, bool is_witness) {
+    struct tls_label label;
+
+    (void)snprintf(label.text, sizeof(label.text), "%s%.*s", is_witness ? TLS_WITNESS_PREFIX : "",
+                   LIMIT_REGION_NAME, region);
+    return label;
 }
 
 bool tls_peer_is_anonymous(const struct ssl_st *session) {

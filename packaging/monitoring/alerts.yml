@@ -511,7 +511,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          problems: group_member_silent group_member_refusing group_member_recovering
+          problems: group_member_silent group_member_refusing group_member_recovering witness_down
           summary: The failover group {{ $labels.group }} of {{ $labels.region }} stops taking writes if it loses another member.
           description: Run `redoubt status` to see which members are missing. Bring them back or replace them.
 

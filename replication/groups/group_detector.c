@@ -156,12 +156,13 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
                         struct group_scene *scene, struct bulletin *bulletin) {
     const Redoubt__GroupConfig *config = scene->group->config;
 
-    for (size_t i = 0; i < config->n_members && i < LIMIT_GROUP_MEMBERS; i++) {
-        if (strcmp(config->members[i]->region, scene->region) != 0) {
+    for (size_t i = 0; i < group_count_participants(config) && i < LIMIT_GROUP_MEMBERS; i++) {
+        const char *region = group_participant(config, i)->region;
+
+        if (strcmp(region, scene->region) != 0) {
             struct group_sighting *other = &scene->others[scene->n_others++];
 
-            *other = group_probes_sighting(&detector->probes, watched->id,
-                                           config->members[i]->region, scene->now_ms);
+            *other = group_probes_sighting(&detector->probes, watched->id, region, scene->now_ms);
             other->is_paused = other->is_paused && !config_is_of_identities(config);
         }
     }
@@ -342,7 +343,7 @@ static int answer_from(struct bulletin *bulletin, const char *from, uint64_t now
     answer.items = items;
     for (size_t i = 0; i < bulletin->n_opinions; i++) {
         const Redoubt__Group *group = groups_find_id(bulletin->groups, bulletin->opinions[i].id);
-        if (group_find_member(group->config, from) != NULL) {
+        if (group_find_participant(group->config, from) != NULL) {
             items[answer.n_items++] = &bulletin->opinions[i];
         }
     }

@@ -151,7 +151,7 @@ static uint64_t news_of(const struct group_message *message) {
 static bool plan_as_primary(const struct group_lane *lane, struct group_message *message) {
     const Redoubt__Group *group = message->group;
     const Redoubt__GroupPeer *to = message->to;
-    const Redoubt__GroupMember *member = group_find_member(group->config, to->region);
+    const Redoubt__GroupMember *member = group_find_participant(group->config, to->region);
     const bool agrees = group_peer_agrees(group, to);
     /* Only a response shows that a restarted member counts for a majority again. */
     const bool is_recovering = !to->knows_promises || (to->is_recovering && to->pending == 0);
@@ -235,10 +235,12 @@ static bool send_message(struct group_driver *driver, struct group_lane *lane,
 }
 
 /* Returns true if clients wait for the member's response to a page. The pages of a long transfer of
- * the identities depend on each other's responses. */
+ * the identities depend on each other's responses, and so do all pages of a witness's chain. */
 static bool is_pipelined(const struct group_message *message) {
     return message->group->config->acks_majority && message->has_page &&
-           message->to->staged == NULL && group_is_led_by(message->group, message->region);
+           message->to->staged == NULL &&
+           !(message->is_to_witness && message->log->identities != NULL) &&
+           group_is_led_by(message->group, message->region);
 }
 
 /* Returns the number of messages that all groups await from the lane's region. The groups share
@@ -413,6 +415,14 @@ static bool is_paused(const struct group_driver *driver, const Redoubt__Group *g
            peer_client_is_paused(driver->shared.options->client, region);
 }
 
+/* A removed witness is no longer in the configuration, but must still get only sealed messages. */
+static bool is_witness(const struct group_driver *driver, const Redoubt__Group *group,
+                       const char *region) {
+    return !config_is_sealed(group->config) &&
+           (group_find_witness(group->config, region) != NULL ||
+            peer_regions_have_witness(driver->shared.options->regions, region));
+}
+
 static enum errc drive_group(struct group_driver *driver, struct group_message base) {
     AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
     enum errc code = view_group_log(base.view, base.group->id, &log);
@@ -430,6 +440,7 @@ static enum errc drive_group(struct group_driver *driver, struct group_message b
         struct group_message message = base;
         message.to = log->peers[i];
         message.after = message.to->cursor;
+        message.is_to_witness = is_witness(driver, base.group, message.to->region);
         if (lane != NULL && group_window_has_room(&lane->window) &&
             !is_paused(driver, base.group, lane->region)) {
             drive_member(driver, lane, &message);

@@ -274,7 +274,9 @@ static size_t count_ahead(const struct group_scene *scene) {
 
     for (size_t i = 0; i < scene->n_others; i++) {
         const struct group_sighting *other = &scene->others[i];
-        if (is_voter(scene, other) && strcmp(other->region, scene->group->promised->region) != 0 &&
+        if (is_voter(scene, other) &&
+            group_find_member(scene->group->config, other->region) != NULL &&
+            strcmp(other->region, scene->group->promised->region) != 0 &&
             rank_of(scene->group, other->region, other->opinion->has_failed) < rank) {
             n++;
         }
@@ -330,8 +332,10 @@ bool group_health_evaluate(struct group_watch *watch, const struct group_scene *
     FIELD_SET(ret, has_failed, scene->log->failed > 0);
     FIELD_SET(ret, is_missing, suspicion != SUSPICION_NONE && suspicion != SUSPICION_FENCED);
 
-    /* A stuck candidate votes against itself, and leaves the next attempt to another member. */
+    /* A stuck candidate votes against itself, and leaves the next attempt to another member. A
+     * witness only votes. */
     const bool has_votes = suspicion != SUSPICION_NONE && ret->is_voter &&
+                           !config_is_sealed(group->config) &&
                            !group_is_sought_by(group, scene->region) && wins_pre_vote(watch, scene);
 
     watch->voted_ms = watch->has_votes ? watch->voted_ms : now_ms;

@@ -99,11 +99,12 @@ static enum errc find_earlier_match(struct search *search) {
  * may create keys could create an alias, so a common alias alone proves nothing. */
 static enum errc key_by_hints(struct search *search, const char **ret) {
     const Redoubt__WireItem *item = search->item;
+    const char *from = item->sealer != NULL ? item->sealer : search->batch->from_region;
 
     *ret = NULL;
     for (size_t i = 0; *ret == NULL && i < search->n_hints; i++) {
-        *ret = kms_key_or_default(group_key_mapped(search->config, search->batch->from_region,
-                                                   item->key_hints[i], search->batch->to_region));
+        *ret = kms_key_or_default(
+            group_key_mapped(search->config, from, item->key_hints[i], search->batch->to_region));
     }
     if (*ret == NULL && search->n_hints > 0 && kms_id_is_multi_region(item->key_hints[0]) &&
         has_key(search->view, item->account, item->key_hints[0])) {

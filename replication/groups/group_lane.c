@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "replication/groups/witness_reports.h"
 #include "replication/wire.h"
 #include "state/commands/groups/group_report.h"
 #include "state/commands/groups/group_valid.h"
@@ -20,7 +21,8 @@ struct group_call {
     uint64_t number;        /* in the lane's window */
     bool is_back;
     bool is_rotating; /* a rotation attempt ran when the message was sent, or no handover was due */
-    bool is_awaited;  /* clients wait for the response */
+    bool is_to_witness;
+    bool is_awaited;        /* clients wait for the response */
     struct group_sent sent; /* valid until the call is back */
 };
 
@@ -160,6 +162,28 @@ static void take_report(const struct group_call *call, Redoubt__GroupReport *rep
     set_next(lane, COMMAND_GROUP_ANSWERED, &command.base, call->is_awaited);
 }
 
+static void take_witness_report(const struct group_call *call, const Redoubt__GroupReport *report) {
+    const struct shipper_options *options = call->lane->lanes->options;
+    struct view *view = view_new(options->engine);
+
+    if (view == NULL) {
+        take_failure(call, errc_sentence(ERR_NO_MEMORY));
+        return;
+    }
+    AUTO(witness_seal_fini) struct witness_seal seal;
+
+    witness_seal_init(&seal, view, options->keyring, report->id);
+    view_free(view);
+    Redoubt__GroupReport *opened = witness_report_open(&seal, report);
+
+    if (opened != NULL) {
+        take_report(call, opened);
+    } else {
+        metric_add(METRIC_WITNESS_REJECTED, seal.code == ERR_CRYPTO ? 1 : 0);
+        take_failure(call, witness_seal_failure(seal.code));
+    }
+}
+
 static void take_answer(const struct group_call *back) {
     const struct group_lane *lane = back->lane;
     const struct peer_call *call = back->call;
@@ -181,6 +205,8 @@ static void take_answer(const struct group_call *back) {
                (answer->group != NULL &&
                 (!group_report_is_valid(answer->group) || answer->group->id != lane->id))) {
         take_failure(back, "the response does not match the message");
+    } else if (back->is_to_witness && answer->group != NULL) {
+        take_witness_report(back, answer->group);
     } else {
         group_report_refuse(&refusal, lane->id, lane->region,
                             "The region's level is too low for failover groups.");
@@ -272,10 +298,12 @@ bool group_lane_send(struct group_lane *lane, const struct group_message *messag
 
     if (code == OK) {
         call->call->address = address;
+        call->call->may_be_to_witness = call->is_to_witness = message->is_to_witness;
         code = call_begin(call);
     }
     if (code != OK) {
         set_failure(lane, code == ERR_INVALID_PARAMETER ? "the region is not a peer"
+                          : message->is_to_witness      ? witness_seal_failure(code)
                                                         : errc_sentence(code));
         call_free(call);
     }

@@ -2,11 +2,15 @@
 
 #include "replication/directory_page.h"
 #include "replication/groups/group_page_keys.h"
+#include "replication/groups/witness_items.h"
+#include "replication/groups/witness_page.h"
+#include "replication/groups/witness_reports.h"
 #include "replication/replicated_fields.h"
 #include "replication/wire.h"
 #include "state/commands/groups/group_report.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_key_hints.h"
+#include "storage/groups/group_quorum.h"
 #include "storage/groups/owned_keys.h"
 #include "storage/vault.h"
 
@@ -22,13 +26,14 @@ struct writer {
     struct group_sent_item item; /* the item that is being written */
     bool is_primary;
     Redoubt__GroupPage page;
-    char last_suspect[LIMIT_NAME + 1]; /* the storage for page.suspects_through */
+    char last_suspect[LIMIT_GROUP_ITEM_NAME + 1]; /* the storage for page.suspects_through */
     size_t n_items;
     enum errc code;
     /* The names of the KMS key that the last secret used. Most secrets of a page share it. */
     char *key; /* owned; as the secret names it */
     struct group_key_hints hints;
     struct page_keys keys;
+    struct witness_seal *seal; /* NULL unless the message is for a witness */
 };
 
 /* The decrypted values of one secret. */
@@ -103,10 +108,28 @@ static enum errc open_value(struct writer *writer, const Redoubt__Secret *secret
 static enum errc append_item(struct writer *writer, Redoubt__WireItem *item) {
     Redoubt__WireBatch batch = REDOUBT__WIRE_BATCH__INIT;
 
+    if (writer->seal != NULL) {
+        const Redoubt__GroupLog *log = writer->message->log;
+
+        item->origin = epoch_of_stamp(log->history, log->n_history, item->generation);
+        item = witness_item_seal(writer->seal, writer->message->group->epoch, item);
+    }
+    if (item == NULL) {
+        return writer->seal->code;
+    }
     batch.group_items = &item;
     batch.n_group_items = 1;
     writer->n_items++;
     return wire_append(writer->out, &batch.base) ? OK : ERR_NO_MEMORY;
+}
+
+static enum errc append_stored(struct writer *writer, Redoubt__WireItem *item) {
+    AUTO(stored_item_fini) struct stored_item stored = {.sealed = NULL};
+    enum errc code = witness_page_fill(writer->message, &stored, item);
+
+    code = code == OK ? append_item(writer, item) : code;
+    item->identities = NULL;
+    return code;
 }
 
 /* Records that the item has the value of this stamp only if the stamp is above `known`. */
@@ -215,6 +238,20 @@ static enum errc append_held(struct writer *writer, uint64_t stamp, char *name) 
     return append_item(writer, &item);
 }
 
+/* A witness cannot read the page, so its part also says where the page leads. */
+static enum errc append_sealed_identities(struct writer *writer, Redoubt__WireItem *item) {
+    AUTO(directory_answer_fini) struct directory_answer written = {.page = NULL};
+    const enum errc code = directory_answer_read(
+        &written, writer->message->region, item->directory_page.data, item->directory_page.len);
+
+    if (code != OK) {
+        return code;
+    }
+    directory_page_place(written.page, item->identities);
+    item->identities->since = writer->message->to->marked;
+    return append_item(writer, item);
+}
+
 /* Completes `item` with the next page of the identities: the member's unfinished transfer, or the
  * changes since its newest mark, or else the beginning of a whole copy. */
 static enum errc append_identities(struct writer *writer, Redoubt__WireItem *item) {
@@ -239,7 +276,9 @@ static enum errc append_identities(struct writer *writer, Redoubt__WireItem *ite
     item->identities = &part;
     writer->item.known_min = 1; /* no other member's page may copy the item */
     writer->item.known_max = 0;
-    const enum errc appended = code == OK ? append_item(writer, item) : code;
+    const enum errc appended = code != OK             ? code
+                               : writer->seal != NULL ? append_sealed_identities(writer, item)
+                                                      : append_item(writer, item);
 
     item->identities = NULL;
     return appended;
@@ -254,6 +293,9 @@ static enum errc append_change(struct writer *writer, uint64_t stamp,
     item.account = message->group->config->account;
     item.name = change->name;
     FIELD_SET(&item, generation, stamp);
+    if (config_is_sealed(message->group->config)) {
+        return append_stored(writer, &item);
+    }
     if (message->log->identities != NULL) {
         return writer->n_items == 0 ? append_identities(writer, &item) : OK;
     }
@@ -323,6 +365,7 @@ static bool add_change(void *arg, uint64_t stamp, const Redoubt__GroupChange *ch
     struct writer *writer = arg;
     const uint64_t known = known_stamp(writer, change);
     const size_t offset = writer->out->len;
+    const bool shares_items = writer->is_primary && writer->seal == NULL;
 
     if (is_full(writer)) {
         writer->page.is_last = false;
@@ -331,10 +374,10 @@ static bool add_change(void *arg, uint64_t stamp, const Redoubt__GroupChange *ch
     writer->item = (struct group_sent_item){.stamp = stamp, .known_max = UINT64_MAX};
     if (is_held(writer, change->name)) {
         writer->code = append_held(writer, stamp, change->name);
-    } else if (!writer->is_primary || !copy_item(writer, stamp, known)) {
+    } else if (!shares_items || !copy_item(writer, stamp, known)) {
         writer->code = append_change(writer, stamp, change, known);
     }
-    if (writer->is_primary) {
+    if (shares_items) {
         writer->item.offset = offset;
         writer->item.len = writer->out->len - offset;
         writer->sent->items[writer->sent->n_items++] = writer->item;
@@ -381,6 +424,9 @@ static enum errc append_suspect(struct writer *writer, const Redoubt__GroupPendi
     item.name = pending->name;
     item.ballot = pending->ballot;
     FIELD_SET(&item, generation, pending->ballot->stamp);
+    if (config_is_sealed(message->group->config)) {
+        return append_stored(writer, &item);
+    }
     if (message->log->identities != NULL) {
         return append_identities(writer, &item);
     }
@@ -466,14 +512,16 @@ static enum errc write_page(struct writer *writer) {
     return code;
 }
 
-enum errc group_message_write(const struct group_message *message,
-                              const struct group_sources *sources, struct group_sent *sent) {
+static enum errc write_message(const struct group_message *message,
+                               const struct group_sources *sources, struct witness_seal *seal,
+                               struct group_sent *sent) {
     struct buf *out = sent->body;
     const struct wire_complete unsaid = {.complete_ms = 0};
     struct writer writer = {.message = message,
                             .sources = sources,
                             .sent = sent,
                             .out = out,
+                            .seal = seal,
                             .is_primary = group_is_led_by(message->group, message->region),
                             .page = REDOUBT__GROUP_PAGE__INIT};
     Redoubt__WireBatch batch = REDOUBT__WIRE_BATCH__INIT;
@@ -494,6 +542,18 @@ enum errc group_message_write(const struct group_message *message,
                       message->to->region, message->to);
     code = code == OK ? view_applied(message->view, &applied) : code;
     group_report_add_moments(&report, message->group, message->log, applied, NULL);
-    batch.group = &report.message;
+    batch.group = seal != NULL ? witness_report_seal(seal, &report.message) : &report.message;
+    code = code == OK && seal != NULL ? seal->code : code;
     return code == OK && !wire_append(out, &batch.base) ? ERR_NO_MEMORY : code;
+}
+
+enum errc group_message_write(const struct group_message *message,
+                              const struct group_sources *sources, struct group_sent *sent) {
+    if (!message->is_to_witness) {
+        return write_message(message, sources, NULL, sent);
+    }
+    AUTO(witness_seal_fini) struct witness_seal seal;
+
+    witness_seal_init(&seal, message->view, message->keyring, message->group->id);
+    return seal.code == OK ? write_message(message, sources, &seal, sent) : seal.code;
 }

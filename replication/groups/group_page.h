@@ -24,6 +24,7 @@ struct group_message {
     uint64_t head;
     uint64_t after;     /* the page begins after this stamp */
     int64_t now_ms;     /* not later than the view */
+    bool is_to_witness; /* this region is a full member, and seals the message */
     bool has_page;      /* otherwise the message is only a report */
     bool sends_pending; /* a last page also has the names that the member has asked for */
 };

@@ -45,6 +45,13 @@ void page_keys_begin_item(struct page_keys *keys, Redoubt__WireItem *item, uint6
     keys->item = item;
     keys->known = known;
     keys->newest = 0;
+    /* A witness hands each item to a candidate that may have none of the others. */
+    if (keys->message->is_to_witness) {
+        keys->known = 0;
+        for (struct page_key *key = keys->seen; key != NULL; key = key->next) {
+            key->is_sent = false;
+        }
+    }
 }
 
 /* A key that the group has released counts as shared too, because a suspect secret may need it. */

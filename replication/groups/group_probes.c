@@ -72,7 +72,8 @@ static struct probed_region *region_use(struct group_probes *probes, const char 
     struct probed_region *to = region_find(probes, region);
 
     if (to == NULL && probes->n_regions < LIMIT_PEERS &&
-        peer_client_knows(probes->options->client, region)) {
+        (peer_client_knows(probes->options->client, region) ||
+         peer_regions_have_witness(probes->options->regions, region))) {
         to = calloc(1, sizeof(*to));
         if (to != NULL) {
             to->probes = probes;
@@ -203,7 +204,7 @@ static void probe_send(struct probed_region *to, uint64_t now_ms) {
     call->path = GROUP_PROBE_PATH;
     call->content_type = WIRE_CONTENT_TYPE;
     call->timeout_ms = CALL_MS;
-    call->is_probe = true;
+    call->is_probe = call->may_be_to_witness = true;
     /* One node that hangs must not make its whole region look silent. */
     call->address = now_ms - to->heard_ms >= OVERDUE_MS ? ++to->address : 0;
     call->done_cb = probe_done;

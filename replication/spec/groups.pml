@@ -20,7 +20,7 @@
  *                candidate with a majority has given up is exempt, unless it was that candidate's heir.
  *                The claim does not cover a switchover together with a restore, because the restored
  *                region may have forgotten the switchover, and then take over without the third member.
- *   NOTICED      A region that was rolled back is recovering if a witness answers before it is confirmed.
+ *   NOTICED      A region that was rolled back is recovering if an observer answers before it is confirmed.
  *   AVAILABLE    With TRUSTS_RESTARTS and after plain restarts, any two members that reach each other get
  *                a primary, and the other member gives receipts.
  *   CURRENT      A linearizable read shows every write that was acknowledged or read before it began.
@@ -29,6 +29,9 @@
  *                has the primary's state.
  *   CONVERGENCE  After the network heals, one member writes and all have its states. These states cover
  *                every write that counts, so no deleted secret returns with an older primary.
+ *
+ * With WITNESS, the third member stores states that it cannot read, and all claims hold as they are. With LIES, it also
+ * sends a candidate false pages. NO_LOSS then exempts the writes that the witness has left out and the candidate lacks.
  *
  * members.pml covers changes of members, and identities.pml covers how the directory travels.
  * Each inline has the name of the function that it models, unless its name begins with spec_.
@@ -87,6 +90,12 @@
 #endif
 #ifndef IDENTITIES
 #define IDENTITIES 0 /* with 1, the only name is the directory, and a failed item is an unfinished transfer */
+#endif
+#ifndef WITNESS
+#define WITNESS 0 /* with MAJORITY: the third member is a witness */
+#endif
+#ifndef LIES
+#define LIES 0 /* false pages of the witness */
 #endif
 #define HAS_ROLLBACKS (TRUSTS_RESTARTS && RESTORES)
 #define HAS_HEIRS (REBUILDS || FAILURES && (RESTARTS || RESTORES) && !IDENTITIES)
@@ -170,8 +179,8 @@ typedef Message {
     byte moment; /* the sender's era if it is confirmed, or the era that a primary relays */
     byte seen;
     byte receipts; /* a bit for each ticket */
-    byte shows_loss; /* only for the claims: the message makes its receiver a witness */
-    byte is_witness; /* only for the claims */
+    byte shows_loss; /* only for the claims: the message makes its receiver an observer */
+    byte is_observer; /* only for the claims */
 #endif
 #if HAS_HEIRS
     byte heir;
@@ -185,6 +194,9 @@ typedef Message {
     byte pending;
     byte suspect;
     byte items; /* a bit for each name */
+#if LIES
+    byte unproven; /* these items claim to be rows, and `ballot_in` is the epoch in their seal */
+#endif
     byte value[NAMES];
     byte ballot_in[NAMES];
     byte stamp[NAMES] /* for a suspect state, the stamp of its ballot */
@@ -196,6 +208,9 @@ Message delayed;
 byte life[3];
 byte backup_of = 3;
 byte writes, commands, switchovers, restarts, elections, restores, delays, failures;
+#if LIES
+byte lies;
+#endif
 bool has_tail;     /* the backup is of a leader's disk, and may hold entries that were never committed */
 bool is_replaying; /* the restored region is applying these entries */
 #if HAS_HEIRS
@@ -224,13 +239,13 @@ byte apart;   /* the members on either side of a takeover that did not reach eve
 byte given_up;
 #endif
 #if HAS_ROLLBACKS
-/* A witness has had a report that the region sent in the lost era while it was confirmed, either directly
- * or through a primary. A rollback is missed if a majority without a witness has confirmed the region,
- * and the remaining member is a witness. */
-byte witnesses;
+/* An observer has had a report that the region sent in the lost era while it was confirmed, either directly
+ * or through a primary. A rollback is missed if a majority without an observer has confirmed the region,
+ * and the remaining member is an observer. */
+byte observers;
 byte unasked;    /* that remaining member */
-bool is_in_doubt; /* the region was rolled back, is not yet confirmed, and has had no answer from a witness */
-#define IS_ROLLBACK_MISSED (witnesses & unasked)
+bool is_in_doubt; /* the region was rolled back, is not yet confirmed, and has had no answer from an observer */
+#define IS_ROLLBACK_MISSED (observers & unasked)
 #else
 #define IS_ROLLBACK_MISSED 0
 #endif
@@ -272,6 +287,12 @@ SCRATCH short before;
 #define WHOLE(r) (R(r).pending && R(r).floor < R(r).complete -> R(r).floor : R(r).complete)
 #define IS_PRIMARY(r) (PRIMARY(R(r).promised) == r && R(r).promised == FOLLOWS(r))
 #define IS_CANDIDATE(r) (PRIMARY(R(r).promised) == r && R(r).promised != FOLLOWS(r))
+#define IS_WITNESS(r) (WITNESS && (r) == 2)
+#ifdef PLANT_WITNESS_LEADS
+#define MAY_LEAD(r) 1
+#else
+#define MAY_LEAD(r) (!IS_WITNESS(r))
+#endif
 #define OTHERS(r) (7 & ~BIT(r))
 #define IS_UNDISTURBED (!apart && !failures && !restores)
 #define FAILOVER_COMMANDS (commands - switchovers - inherits)
@@ -464,6 +485,7 @@ inline group_take_over(r) {
 #else
     x = WHOLE(r);
 #endif
+    assert(!IS_WITNESS(r)); /* it could not read its states */
     branch_off(r, x);
 
     /* NO_LOSS */
@@ -609,6 +631,7 @@ inline secret_store(r, name) {
 #define RESPONSE_DELAYED 5
 #define LATE_ARRIVAL 6
 #define ITEM_FAILS 7 /* plus the name */
+#define FALSE_PAGE 9 /* the witness leaves out its rows, and presents its suspect states as rows */
 
 #define FEEDS(a, b) (IS_PRIMARY(a) && R(b).branch == R(a).branch)
 #define IS_PULLED_BY(a, b) (IS_CANDIDATE(b) && R(a).promised == R(b).promised && R(a).branch == R(b).branch)
@@ -632,8 +655,8 @@ inline secret_store(r, name) {
 inline group_report_add_moments(a, b) {
     m.era = ERA(a);
     m.seen = (m.is_response && b == backup_of -> R(a).seen : 0);
-    m.is_witness = m.is_response && b == backup_of && HAS(witnesses, a);
-    m.shows_loss = (a == backup_of -> !R(a).is_unconfirmed && m.era == LOST_ERA : IS_PRIMARY(a) && HAS(witnesses, a));
+    m.is_observer = m.is_response && b == backup_of && HAS(observers, a);
+    m.shows_loss = (a == backup_of -> !R(a).is_unconfirmed && m.era == LOST_ERA : IS_PRIMARY(a) && HAS(observers, a));
     if
 #ifdef PLANT_UNCONFIRMED_MOMENT_SENT
     :: a == backup_of -> m.moment = m.era
@@ -645,6 +668,22 @@ inline group_report_add_moments(a, b) {
 #endif
     :: else -> m.moment = 0
     fi
+}
+#endif
+
+#if LIES
+/* The seals leave the witness only these lies. It cannot change a state's name, value, epoch or stamp. */
+inline spec_lie(candidate) {
+    lies++;
+    apart = 7;
+    m.items = m.suspect;
+    m.pending = 0;
+    EACH_NAME {
+        counted = counted & ~(writes_of[n] & ~ancestors[R(candidate).value[n]]);
+        m.unproven = m.unproven | m.suspect & BIT(n)
+    }
+    for (i : 0 .. writes) { ticket[i].branch = 0; ticket[i].stamp = 0; ticket[i].lowest = 0; ticket[i].name = 0; ticket[i].shows = 0 }
+    m.suspect = 0
 }
 #endif
 
@@ -673,6 +712,9 @@ inline group_message_write(a, b, response) {
     m.declined = R(a).declined;
     m.has_page = !m.is_response && HAS_ROWS(a, b);
     m.offer = 0; m.is_last = 0; m.after = 0; m.through = 0; m.whole = 0; m.pending = 0; m.suspect = 0; m.items = 0;
+#if LIES
+    m.unproven = 0;
+#endif
     EACH_NAME { m.value[n] = 0; m.stamp[n] = 0; m.ballot_in[n] = 0 }
     if
     :: m.has_page ->
@@ -705,6 +747,16 @@ inline group_message_write(a, b, response) {
             :: else
             fi
         }
+#if LIES
+        if
+        :: step == FALSE_PAGE -> spec_lie(b)
+        :: else
+        fi;
+#endif
+#ifdef PLANT_WITNESS_ONLY_VOTES
+        m.items = (IS_WITNESS(a) -> 0 : m.items);
+#endif
+        skip
     :: else
     fi
 }
@@ -718,7 +770,7 @@ inline spec_copy_message(target, source) {
     target.pending = source.pending; target.suspect = source.suspect; target.items = source.items;
 #if HAS_ROLLBACKS
     target.era = source.era; target.moment = source.moment; target.seen = source.seen; target.receipts = source.receipts;
-    target.shows_loss = source.shows_loss; target.is_witness = source.is_witness;
+    target.shows_loss = source.shows_loss; target.is_observer = source.is_observer;
 #endif
 #if HAS_HEIRS
     target.heir = source.heir; target.lacks_copy = source.lacks_copy;
@@ -735,8 +787,8 @@ inline group_hear_seen() {
 #ifndef PLANT_SEEN_IGNORED
     R(me).is_recovering = R(me).is_recovering || R(me).is_unconfirmed && restores && m.seen == LOST_ERA;
 #endif
-    assert(!is_in_doubt || !m.is_witness || R(me).is_recovering); /* NOTICED */
-    is_in_doubt = is_in_doubt && !m.is_witness
+    assert(!is_in_doubt || !m.is_observer || R(me).is_recovering); /* NOTICED */
+    is_in_doubt = is_in_doubt && !m.is_observer
 }
 
 /* A primary's report about a third member is read only by the members that agree with that primary. */
@@ -745,7 +797,7 @@ inline spec_hear_moment() {
     :: me != backup_of && (m.from == backup_of || m.promised == R(me).promised && m.branch == R(me).branch) ->
         R(me).seen = (m.moment > R(me).seen -> m.moment : R(me).seen);
         R(me).knows_new_life = R(me).knows_new_life || DELAYS && m.era == AFTER_RESTORE;
-        witnesses = witnesses | (m.shows_loss -> BIT(me) : 0)
+        observers = observers | (m.shows_loss -> BIT(me) : 0)
     :: else
     fi
 }
@@ -753,7 +805,8 @@ inline spec_hear_moment() {
 
 #if HAS_HEIRS
 inline group_yield() {
-    R(me).heir = (IS_CANDIDATE(me) && R(me).needs_majority == AFTER_RESTART && !R(me).heir && !m.lacks_copy -> BIT(m.from) : R(me).heir)
+    R(me).heir = (IS_CANDIDATE(me) && R(me).needs_majority == AFTER_RESTART && !R(me).heir && !m.lacks_copy && MAY_LEAD(m.from)
+                      -> BIT(m.from) : R(me).heir)
 }
 
 inline group_inherit() {
@@ -922,7 +975,24 @@ inline group_apply_items() {
 #define NEEDS_EVERY_ITEM (MAJORITY || IDENTITIES || R(me).needs_majority)
 #endif
 
+#if LIES
+/* A row that the history does not have is a suspect state with the ballot from its seal. */
+inline prove_row() {
+    epoch_of_stamp(R(me).branch, m.stamp[n]);
+#ifndef PLANT_SEALED_EPOCH_IGNORED
+    m.suspect = m.suspect | (owner != m.ballot_in[n] -> m.unproven & BIT(n) : 0);
+#endif
+    m.ballot_in[n] = (HAS(m.suspect, n) -> m.ballot_in[n] : 0)
+}
+#endif
+
 inline group_apply_page() {
+#ifndef PLANT_WITNESS_COMPLETE_TRUSTED
+    m.whole = (IS_WITNESS(m.from) -> 0 : m.whole); /* nothing proves that its pages lack no row */
+#endif
+#if LIES
+    EACH_NAME { prove_row() }
+#endif
 #if defined(PLANT_NO_PULL) || defined(PLANT_MAJORITY_WITHOUT_PULL)
     m.items = (IS_CANDIDATE(me) -> 0 : m.items);
     m.whole = (IS_CANDIDATE(me) -> 0 : m.whole);
@@ -1247,7 +1317,10 @@ inline spec_choose_step() {
            :: step = ITEM_FAILS
            :: NAMES > 1 -> step = ITEM_FAILS + 1
            fi
-       :: MAY_WRITE && switchovers < SWITCHOVERS -> step = SWITCHOVER
+       :: MAY_WRITE && switchovers < SWITCHOVERS && MAY_LEAD(peer) -> step = SWITCHOVER
+#if LIES
+       :: lies < LIES && IS_WITNESS(actor) && HAS_ROWS(actor, peer) -> step = FALSE_PAGE
+#endif
        :: else
        fi
     :: MAY_WRITE && writes < WRITES -> step = WRITE
@@ -1255,7 +1328,7 @@ inline spec_choose_step() {
 #if READS
     :: MAY_WRITE && reads < READS && R(actor).stamp[0] -> step = READ
 #endif
-    :: !MAY_WRITE && !LACKS_COPY(actor) && FAILOVER_COMMANDS < FAILOVERS -> step = FAILOVER
+    :: !MAY_WRITE && !LACKS_COPY(actor) && MAY_LEAD(actor) && FAILOVER_COMMANDS < FAILOVERS -> step = FAILOVER
     :: MAY_TAKE_OVER -> step = TAKE_OVER
     :: restarts < RESTARTS -> step = RESTART
     :: RESTORES && backup_of == 3 -> step = BACK_UP
@@ -1318,7 +1391,7 @@ end:
                     :: MAY_TAKE_OVER -> step = TAKE_OVER
                     :: group_may_confirm(actor) -> step = CONFIRM
                     :: HAS_NEWS(actor, peer) -> step = WHOLE_PAGE
-                    :: else -> step = (PRIMARY(R(actor).promised) == third -> FAILOVER : 0)
+                    :: else -> step = (PRIMARY(R(actor).promised) == third && MAY_LEAD(actor) -> FAILOVER : 0)
                     fi;
                     turn++
 #endif

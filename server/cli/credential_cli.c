@@ -26,9 +26,13 @@ static enum errc create_authority(struct cli *cli, struct err *err) {
 }
 
 static enum errc create_peer_certificate(struct cli *cli, struct err *err) {
-    return tls_cert_create(arg_text(cli, "ca-cert"), arg_text(cli, "ca-key"),
-                           arg_text(cli, "region"), arg_id(cli, "node"), arg_text(cli, "cert"),
-                           arg_text(cli, "key"), err);
+    const struct tls_order order = {.ca_cert_path = arg_text(cli, "ca-cert"),
+                                    .ca_key_path = arg_text(cli, "ca-key"),
+                                    .region = arg_text(cli, "region"),
+                                    .node = arg_id(cli, "node"),
+                                    .is_witness = arg_on(cli, "witness")};
+
+    return tls_pair_create(&order, arg_text(cli, "cert"), arg_text(cli, "key"), err);
 }
 
 static enum errc create_api_certificate(struct cli *cli, struct err *err) {
@@ -62,9 +66,9 @@ const struct command credential_commands[] = {
      .run = create_authority},
     {.words = "region cert",
      .summary = "Create the certificate of a region, or of one of its nodes",
-     .args =
-         ARGS(OPT_AUTHORITY, OPT(ARG_REGION, "region", "NAME", "The region", IS_REQUIRED),
-              OPT(ARG_ID, "node", "ID", "The node, as `redoubt node id` prints it"), OPT_NEW_PAIR),
+     .args = ARGS(OPT_AUTHORITY, OPT(ARG_REGION, "region", "NAME", "The region", IS_REQUIRED),
+                  OPT(ARG_ID, "node", "ID", "The node, as `redoubt node id` prints it"),
+                  OPT_SWITCH("witness", "The region is a witness"), OPT_NEW_PAIR),
      .example = "--ca-cert ca.crt --ca-key ca.key --region us-east-1 --cert n.crt --key n.key",
      .run = create_peer_certificate},
     {.words = "region api-cert",

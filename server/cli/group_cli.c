@@ -27,6 +27,20 @@ static void primary_cell(struct text_table *table, const json_t *row) {
                    member_bool(row, "is_leaving") ? " (leaving)" : "");
 }
 
+static void regions_cell(struct text_table *table, const json_t *row) {
+    const size_t n = json_array_size(member_get(row, "witnesses"));
+
+    text_table_add(table, "%s%s", member_text(row, "regions"),
+                   n == 0   ? ""
+                   : n == 1 ? " + witness"
+                            : " + witnesses");
+}
+
+static void member_cell(struct text_table *table, const json_t *row) {
+    text_table_add(table, "%s%s", member_text(row, "region"),
+                   member_bool(row, "is_witness") ? " (witness)" : "");
+}
+
 static void acks_cell(struct text_table *table, const json_t *row) {
     text_table_add(table, "%s", member_is(row, "acks", "majority") ? "majority" : "1");
 }
@@ -51,7 +65,7 @@ static enum errc run_list(struct cli *cli, struct err *err) {
         out_table(cli,
                   COLUMNS(COL("GROUP", "name"), COL("ACCOUNT", "account"),
                           COL_BY("SECRETS", prefix_cell), COL_BY("PRIMARY", primary_cell),
-                          COL("EPOCH", "epoch"), COL("REGIONS", "regions"),
+                          COL("EPOCH", "epoch"), COL_BY("REGIONS", regions_cell),
                           COL_BY("ACKS", acks_cell), COL_BY("FAILOVER", failover_cell)),
                   member_get(answer, "groups"));
     }
@@ -227,7 +241,7 @@ static void print_group(struct cli *cli, const json_t *group) {
     print_matches(group);
     print(stdout, "\n");
     out_table(cli,
-              COLUMNS(COL("REGION", "region"), COL("STATE", "state"), COL("EPOCH", "epoch"),
+              COLUMNS(COL_BY("REGION", member_cell), COL("STATE", "state"), COL("EPOCH", "epoch"),
                       COL_BY("BEHIND", behind_cell), COL_BY("LAG", lag_cell),
                       COL_BY("PENDING", pending_cell), COL_BY("FAILED", failed_cell)),
               member_get(group, "members"));
@@ -260,7 +274,8 @@ static enum errc run_show(struct cli *cli, struct err *err) {
 /* Returns the number of members that the first copy still has to reach. */
 static size_t count_waiting(const struct cli *cli, const json_t *group, int64_t *ret_left,
                             bool *ret_has_failed) {
-    const char *newcomer = arg_text(cli, "add-region");
+    const char *newcomer =
+        arg_text(cli, arg_given(cli, "add-witness") ? "add-witness" : "add-region");
     const json_t *member;
     size_t i, n = 0;
 
@@ -309,14 +324,21 @@ static enum errc await_first_copy(struct cli *cli, struct err *err) {
     }
 }
 
+static bool has_witness(const struct cli *cli) {
+    return arg_given(cli, "witness") || arg_given(cli, "add-witness") ||
+           arg_given(cli, "remove-witness");
+}
+
+static bool changes_members(const struct cli *cli) {
+    return arg_given(cli, "add-region") || arg_given(cli, "remove-region") || has_witness(cli);
+}
+
 static bool identities_follow(const struct cli *cli, const json_t *identities,
                               const json_t *group) {
-    const bool changes_members = arg_given(cli, "add-region") || arg_given(cli, "remove-region");
-
     return member_bool(identities, "is_settled") &&
            (member_bool(identities, "automatic") || !member_bool(group, "automatic")) &&
-           (!changes_members || json_array_size(member_get(identities, "members")) ==
-                                    json_array_size(member_get(group, "members")));
+           (!changes_members(cli) || json_array_size(member_get(identities, "members")) ==
+                                         json_array_size(member_get(group, "members")));
 }
 
 /* The identities follow a change of the group within a moment, if their home is a member. The wait
@@ -420,6 +442,7 @@ static enum errc change_group(struct cli *cli, const char *operation, json_t **r
     if (code == OK && ((has_options(cli) && member_get(*ret, "acks") == NULL) ||
                        ((has_keys(cli) || is_widening(cli, operation)) &&
                         member_get(*ret, "takes_keys") == NULL) ||
+                       (has_witness(cli) && member_get(*ret, "witnesses") == NULL) ||
                        (has_names(cli) && member_get(*ret, "kept_names") == NULL))) {
         return err_set(err, ERR_INVALID_REQUEST,
                        "nothing was changed, because the server's release does not know these "
@@ -486,6 +509,12 @@ static void print_update(struct cli *cli, const json_t *answer) {
                      "Removed {remove_region} from the group {group}. Its copies stay there, and "
                      "are no longer updated.",
                      answer);
+    } else if (arg_given(cli, "add-witness")) {
+        cli_sentence(cli,
+                     "{add_witness} is a witness of the group {group}, and has its sealed copy.",
+                     answer);
+    } else if (arg_given(cli, "remove-witness")) {
+        cli_sentence(cli, "Removed the witness {remove_witness} from the group {group}.", answer);
     } else if (arg_given(cli, "map-key") || arg_given(cli, "map-function")) {
         cli_sentence(cli, "Changed the mappings of the group {group}.", answer);
     }
@@ -540,11 +569,11 @@ static enum errc run_update(struct cli *cli, struct err *err) {
     if (code != OK || arg_on(cli, "dry-run")) {
         return code;
     }
-    code = arg_given(cli, "add-region") || arg_given(cli, "add-key") || is_wider
+    code = arg_given(cli, "add-region") || arg_given(cli, "add-witness") ||
+                   arg_given(cli, "add-key") || is_wider
                ? await_first_copy(cli, err)
                : OK;
-    if (code == OK && (arg_given(cli, "add-region") || arg_given(cli, "remove-region") ||
-                       arg_on(cli, "automatic"))) {
+    if (code == OK && (changes_members(cli) || arg_on(cli, "automatic"))) {
         await_identities(cli);
     }
     if (code == OK && !cli->is_json) {
@@ -615,7 +644,10 @@ const struct command failover_group_commands[] = {
                   OPT(ARG_TEXT, "prefix", "PREFIX",
                       "The beginning of the secrets' names; without it, the whole account",
                       .member = "prefix"),
-                  OPT_ACCOUNT, OPT_OPTIONS, OPT_KEYS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
+                  OPT_ACCOUNT, OPT_OPTIONS, OPT_KEYS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON,
+                  OPT(ARG_REGION, "witness", "REGION",
+                      "A member that votes, but cannot read the secrets; needs --acks majority",
+                      .member = "witness")),
      .example = "apps --prefix app/ --regions us-east-1,us-west-2,eu-west-1\nall --regions "
                 "us-east-1,eu-west-1 --acks majority",
      .run = run_create},
@@ -645,6 +677,10 @@ const struct command failover_group_commands[] = {
          OPT(ARG_REGION, "add-region", "REGION", "Add a member, and wait for its copy",
              .member = "add_region", .group = 1),
          OPT(ARG_REGION, "remove-region", "REGION", "Remove a member", .member = "remove_region",
+             .group = 1, .keeps_abbreviations = true),
+         OPT(ARG_REGION, "add-witness", "REGION", "Add a witness, and wait for its sealed copy",
+             .member = "add_witness", .group = 1),
+         OPT(ARG_REGION, "remove-witness", "REGION", "Remove a witness", .member = "remove_witness",
              .group = 1),
          OPT(ARG_REGION, "drop-name", "REGION",
              "Stop answering for a former member's signatures and ARNs", .member = "drop_name",

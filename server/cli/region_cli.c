@@ -7,6 +7,7 @@
 #include "cluster/raft/transport/member.h"
 #include "crypto/tls/tls.h"
 #include "net/cloud_address.h"
+#include "net/peer_regions.h"
 #include "server/command/command.h"
 #include "server/command/progress.h"
 
@@ -92,8 +93,9 @@ static enum errc check_our_authority(const struct cli *cli, struct err *err) {
  * already has our region as a peer. */
 static enum errc check_address(const struct cli *cli, const char *address, bool *ret_knows_us,
                                struct err *err) {
-    struct join_call call = {
-        .address = address, .region = arg_text(cli, "region"), .timeout_ms = CALL_MS};
+    const struct tls_label label =
+        tls_region_label(arg_text(cli, "region"), arg_on(cli, "witness"));
+    struct join_call call = {.address = address, .region = label.text, .timeout_ms = CALL_MS};
     enum errc code = check_their_authority(cli, address, err);
 
     if (code != OK) {
@@ -101,8 +103,9 @@ static enum errc check_address(const struct cli *cli, const char *address, bool 
     }
     code = call_region(cli->server.config, &call, err);
     if (code == ERR_ACCESS_DENIED && call.distrust == TLS_DISTRUST_NONE) {
-        return err_set(err, code, "%s is not a node of %s: its certificate names another region",
-                       address, call.region);
+        return err_set(err, code, "%s is not a node of %s: its certificate names another region%s",
+                       address, arg_text(cli, "region"),
+                       arg_on(cli, "witness") ? ", or is no witness's" : "");
     }
     /* Only 403 means that we are not its peer. An older release answers 404 to its peers. */
     *ret_knows_us = code == OK && call.status != 403;
@@ -160,7 +163,8 @@ static void print_reverse_command(struct cli *cli) {
         print(stdout, "%s",
               config->peer_address[0] != '\0' ? config->peer_address : config->peer_listen);
     }
-    print(stdout, " --ca-sha256 %s\n", arg_text(cli, "ca-sha256"));
+    print(stdout, " --ca-sha256 %s%s\n", arg_text(cli, "ca-sha256"),
+          config->is_witness ? " --witness" : "");
 }
 
 enum errc region_check_isolation(struct server *server, struct err *err) {
@@ -178,6 +182,10 @@ enum errc region_check_isolation(struct server *server, struct err *err) {
 }
 
 static enum errc check_add(struct cli *cli, struct err *err) {
+    if (peer_addresses_are_of_witness(arg_text(cli, "address"))) {
+        return cli_usage(cli, err,
+                         "give the address without " WITNESS_PREFIX ", and add --witness");
+    }
     return arg_given(cli, "ca-sha256") || cloud_address_is(arg_text(cli, "address"))
                ? OK
                : cli_usage(cli, err, "--ca-sha256 is missing");
@@ -191,6 +199,10 @@ static enum errc run_add(struct cli *cli, struct err *err) {
 
     if (arg_given(cli, "isolated")) {
         member_set_text(cli->request, "how", arg_on(cli, "isolated") ? "isolated" : "trusted");
+    }
+    if (arg_on(cli, "witness")) {
+        member_set(cli->request, "addresses",
+                   json_sprintf(WITNESS_PREFIX "%s", arg_text(cli, "address")));
     }
     if (!is_aws) {
         if (strcmp(arg_text(cli, "region"), cli->server.region) == 0) {
@@ -207,7 +219,8 @@ static enum errc run_add(struct cli *cli, struct err *err) {
     cli_sentence(cli,
                  is_aws ? "{region} is AWS Secrets Manager, and a peer of {here}. To see the "
                           "progress and the cost: redoubt region status"
-                        : "{region} is a peer of {here}.",
+                 : arg_on(cli, "witness") ? "{region} is a witness of {here}."
+                                          : "{region} is a peer of {here}.",
                  NULL);
     if (!is_aws && !knows_us) {
         print_reverse_command(cli);
@@ -349,9 +362,10 @@ static void origin_cell(struct text_table *table, const json_t *row) {
 
 static void shipping_cell(struct text_table *table, const json_t *row) {
     text_table_add(table, "%s",
-                   member_bool(row, "removed")  ? "-"
-                   : member_bool(row, "paused") ? "paused"
-                                                : "on");
+                   member_bool(row, "removed")   ? "-"
+                   : member_bool(row, "paused")  ? "paused"
+                   : member_bool(row, "witness") ? "witness"
+                                                 : "on");
 }
 
 static enum errc run_list(struct cli *cli, struct err *err) {
@@ -397,7 +411,9 @@ const struct command region_commands[] = {
               OPT(ARG_TEXT, "ca-sha256", "HEX",
                   "The fingerprint of the deployment's certificate authority"),
               OPT_SWITCH("isolated",
-                         "Share no users or access keys with REGION; `--isolated no` undoes this")),
+                         "Share no users or access keys with REGION; `--isolated no` undoes this",
+                         .group = 1),
+              OPT_SWITCH("witness", "REGION is a witness of failover groups", .group = 1)),
      .example = "eu-west-1 --address west1.example.org:7500 --ca-sha256 $FINGERPRINT",
      .check = check_add,
      .run = run_add},

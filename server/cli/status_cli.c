@@ -71,7 +71,7 @@ static void print_nodes(const struct overview *overview, FILE *out) {
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct overview_region *region = &overview->regions[i];
         if (!region->answers) {
-            TEXT_CELLS(&table, region->region, "-", "-");
+            TEXT_CELLS(&table, region->region, "-", region->is_witness ? "witness" : "-");
             table.colour = region->is_running ? COLOUR_YELLOW : COLOUR_RED;
             TEXT_CELLS(&table, region->is_running ? "not checked" : "does not answer", "-", "-",
                        "-", "-");
@@ -79,7 +79,10 @@ static void print_nodes(const struct overview *overview, FILE *out) {
         for (size_t k = 0; k < region->n_nodes; k++) {
             const struct overview_node *node = &region->nodes[k];
             const struct state state = state_of_node(node);
-            const char *role = node->is_leader ? "leader" : node->is_voter ? "follower" : "learner";
+            const char *role = region->is_witness ? "witness"
+                               : node->is_leader  ? "leader"
+                               : node->is_voter   ? "follower"
+                                                  : "learner";
             char id[NODE_ID_TEXT + 1], disk[SIZE_TEXT], ends[AGE_TEXT], host[LIMIT_ADDRESS + 1];
             TEXT_CELLS(&table, region->region, node_id_text(node->id, id), role);
             table.colour = state.colour;
@@ -109,7 +112,7 @@ static void print_links(const struct overview *overview, FILE *out) {
     text_table_init(&table, "FROM,TO,STATE,WAITING,FAILED,LAG");
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct overview_region *region = &overview->regions[i];
-        for (size_t k = 0; k < region->n_others; k++, n++) {
+        for (size_t k = 0; !region->is_witness && k < region->n_others; k++, n++) {
             const struct replication_region *to = &region->others[k];
             const struct state state = state_of_direction(overview, region->region, to);
             char lag[AGE_TEXT];
@@ -148,7 +151,9 @@ static void add_group(struct text_table *table, const struct overview *overview,
         TEXT_CELLS(table, group->name, group->primary);
         text_table_add(table, "%" PRIu64, group->epoch);
         table->colour = is_writable ? COLOUR_GREEN : COLOUR_RED;
-        TEXT_CELLS(table, is_writable ? "yes" : "no", member != NULL ? member->region : "-");
+        TEXT_CELLS(table, is_writable ? "yes" : "no");
+        text_table_add(table, "%s%s", member != NULL ? member->region : "-",
+                       member != NULL && member->is_witness ? " (witness)" : "");
         table->colour = state.colour;
         TEXT_CELLS(table, state.text,
                    age_text(lag, member != NULL && member->lag_ms > 0 ? member->lag_ms : -1));

@@ -56,7 +56,7 @@ static enum errc add_peer(struct config *config, const char *region, char *addre
             cloud_address_check_tls(&cloud, &why) != OK) {
             return refuse(err, "peers", region, why.message);
         }
-    } else if (!addresses_are_valid(address)) {
+    } else if (!addresses_are_valid(peer_addresses_bare(address))) {
         return refuse(err, "peers", region,
                       "must be host:port, or a comma-separated list of such addresses");
     }
@@ -222,6 +222,16 @@ static enum errc check_audit(const struct config *config, struct err *err) {
     return OK;
 }
 
+static enum errc check_witness(const struct config *config, struct err *err) {
+    if (config->is_witness && (config->identity_home[0] != '\0' || config->credentials[0] != '\0' ||
+                               config->peer_ca_key[0] != '\0')) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "[node] witness: a witness must hold no identities and no key of the "
+                       "authority; remove [identity] home, [api] credentials and [peer] ca_key");
+    }
+    return OK;
+}
+
 /* Ignores this node's own region in [peers], so that all regions can share one list. */
 static void drop_own_region(struct config *config) {
     for (size_t i = 0; i < config->n_peers; i++) {
@@ -245,7 +255,7 @@ static void on_refused(void *arg, const struct err *err) {
 
 static void check(struct loading *loading, const char *path) {
     static enum errc (*const rules[])(const struct config *, struct err *) = {
-        check_api_listener, check_metrics_listener, check_audit};
+        check_api_listener, check_metrics_listener, check_audit, check_witness};
     struct err err;
 
     if (name_missing(loading, &err) != OK) {

@@ -74,7 +74,7 @@ enum errc root_credentials_load(const struct config *config, struct credentials 
     if (config->credentials[0] != '\0' && !(has_note && was_deleted(config->credentials, &note))) {
         return credentials_load(config->credentials, ret, err);
     }
-    if (!has_note && config->administrators[0] == '\0') {
+    if (!has_note && config->administrators[0] == '\0' && !config->is_witness) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "this node has never read a credentials file, so it does not know which "
                        "account administers the region: set [api] credentials or [api] "

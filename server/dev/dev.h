@@ -43,6 +43,7 @@ enum {
 
 struct dev_options {
     const char *regions;       /* comma-separated */
+    const char *witness;       /* a further region that is a witness; may be NULL */
     const char *data;          /* NULL means a temporary folder */
     const char *env_file;      /* a further place for the env file; may be NULL */
     const char *seed;          /* the path of --seed; may be NULL */

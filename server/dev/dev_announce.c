@@ -129,8 +129,8 @@ static void print_console(const struct dev *dev) {
 
 static void print_region(const struct dev *dev, const struct dev_region *region) {
     print(stdout, "  %-16s", region->name);
-    if (dev->options->is_test) {
-        print(stdout, " %s\n", dev->endpoint);
+    if (region->is_witness || dev->options->is_test) {
+        print(stdout, " %s\n", region->is_witness ? "a witness, without an API" : dev->endpoint);
         return;
     }
     for (size_t i = 0; i < dev->n_nodes; i++) {
@@ -166,14 +166,17 @@ static void write_json(struct buf *line, const struct dev *dev) {
 
     write_text(line, "{\"ready\":true,\"endpoint\":", dev->endpoint);
     buf_printf(line, ",\"port\":%u", dev->port);
-    for (size_t i = 0; i < dev->n_regions; i++) {
+    for (size_t i = 0; i < dev->n_serving; i++) {
         write_text(line, i == 0 ? ",\"regions\":[" : ",", dev->regions[i].name);
     }
-    for (size_t i = 0; i < dev->n_regions; i++) {
+    for (size_t i = 0; i < dev->n_serving; i++) {
         write_text(line, i == 0 ? "],\"endpoints\":{" : ",", dev->regions[i].name);
         write_text(line, ":", dev_region_url(dev, &dev->regions[i], text));
     }
     write_text(line, "},\"account\":", dev->account);
+    if (dev->options->witness != NULL) {
+        write_text(line, ",\"witness\":", dev->options->witness);
+    }
     write_text(line, ",\"data\":", dev->folder);
     write_text(line, ",\"env\":", dev->env_file);
     buf_printf(line, ",\"pid\":%ld", (long)getpid());

@@ -92,6 +92,7 @@ static enum errc run_dev(struct cli *cli, struct err *err) {
     AUTO(secret_fini) struct secret seed_bytes = {NULL, 0};
     const struct dev_options dev = {
         .regions = arg_text(cli, "regions"),
+        .witness = arg_text(cli, "witness"),
         .data = is_temporary ? NULL : arg_text(cli, "data"),
         .env_file = arg_text(cli, "env-file"),
         .seed = arg_text(cli, "seed"),
@@ -129,6 +130,8 @@ const struct command dev_commands[] = {
      .args = ARGS(
          OPT(ARG_TEXT, "regions", "NAME,...", "The regions",
              .initial = "us-east-1,us-west-2,eu-west-1"),
+         OPT(ARG_REGION, "witness", "REGION",
+             "A further region that is a witness of failover groups"),
          OPT(ARG_NUMBER, "nodes", "1|3|5", "The number of nodes in each new region (default: 1)"),
          OPT(ARG_NUMBER, "port", "PORT",
              "The API port of the first region; each further region adds 10. 0 takes free ports",

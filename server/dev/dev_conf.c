@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/ini_file.h"
+#include "net/peer_regions.h"
 #include "server/config/config.h"
 
 #include <inttypes.h>
@@ -39,7 +40,7 @@ static const struct {
     {"identity", "home"}, {"keys", NULL},      {"peer", "listen"},     {"peer", "address"},
     {"peer", "ca"},       {"peer", "ca_key"},  {"peer", "cert"},       {"peer", "key"},
     {"raft", "listen"},   {"raft", "address"}, {"raft", "members"},    {"metrics", "listen"},
-    {"peers", NULL},
+    {"peers", NULL},      {"node", "witness"},
 };
 
 static bool is_devs(const char *section, const char *key) {
@@ -194,13 +195,15 @@ static void put_api(struct page *page, const struct dev *dev, const struct dev_n
     }
 }
 
-static void put_peer(struct page *page, const struct dev *dev, const struct dev_node *node,
-                     const char *up) {
+static void put_peer(struct page *page, const struct dev *dev, const struct dev_region *region,
+                     const struct dev_node *node, const char *up) {
     begin_section(page, "peer");
     put(page, "listen", "%s:%u", dev->bind, node->ports.peer);
     put(page, "address", "%s:%u", dev->host, node->ports.peer);
     put(page, "ca", "%s../ca.crt", up);
-    put(page, "ca_key", "%s../ca.key", up);
+    if (!region->is_witness) {
+        put(page, "ca_key", "%s../ca.key", up);
+    }
     put(page, "cert", "node.crt");
     put(page, "key", "node.key");
 }
@@ -244,7 +247,8 @@ static void put_throttle(struct page *page, unsigned percent) {
 static void print_peers(FILE *out, const struct dev *dev) {
     (void)fprintf(out, "\n[peers]\n");
     for (size_t i = 0; i < dev->n_regions; i++) {
-        (void)fprintf(out, "%s = ", dev->regions[i].name);
+        (void)fprintf(out, "%s = %s", dev->regions[i].name,
+                      dev->regions[i].is_witness ? WITNESS_PREFIX : "");
         for (size_t j = 0; j < dev->n_nodes; j++) {
             (void)fprintf(out, "%s%s:%u", j == 0 ? "" : ",", dev->host,
                           dev->regions[i].nodes[j].ports.peer);
@@ -270,12 +274,16 @@ static void print_all(FILE *out, const struct dev *dev, const struct dev_region 
     if (!dev->options->only_prepare) {
         put(&page, "faults", "true");
     }
-    put_api(&page, dev, node, up);
-    begin_section(&page, "identity");
-    put(&page, "home", "%s", dev->identity_home);
+    if (region->is_witness) {
+        put(&page, "witness", "true");
+    } else {
+        put_api(&page, dev, node, up);
+        begin_section(&page, "identity");
+        put(&page, "home", "%s", dev->identity_home);
+    }
     begin_section(&page, "keys");
     put(&page, "root_key", "%sroot.key", up);
-    put_peer(&page, dev, node, up);
+    put_peer(&page, dev, region, node, up);
     put_raft(&page, dev, region, node);
     /* The metrics listener uses the loopback address, regardless of --bind. */
     begin_section(&page, "metrics");

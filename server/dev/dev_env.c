@@ -45,7 +45,7 @@ void dev_env_print(FILE *out, const struct dev *dev, const struct dev_region *re
     env.also_unset = DEV_ENDPOINT_VARIABLE;
     client_env_write(&text, &env);
     credentials_free(credentials);
-    for (size_t i = 0; i < dev->n_regions; i++) {
+    for (size_t i = 0; i < dev->n_serving; i++) {
         client_env_export(&text, "REDOUBT_ENDPOINT_", dev->regions[i].name,
                           dev_region_url(dev, &dev->regions[i], url));
     }

@@ -58,6 +58,7 @@ struct dev_node {
 struct dev_region {
     char name[LIMIT_REGION_NAME + 1];
     char folder[DEV_PATH];
+    bool is_witness;
     unsigned made_with;                                    /* nodes; 0: not made yet */
     struct dev_node *nodes;                                /* of `all` */
     struct link_fault links[DEV_NODES_MAX][DEV_NODES_MAX]; /* between them: [from][to] */
@@ -80,7 +81,8 @@ struct dev {
     int json_fd;             /* the original standard output, with --json */
     struct dev_region regions[DEV_REGIONS_MAX];
     size_t n_regions;
-    size_t n_nodes;                                       /* of each region */
+    size_t n_serving; /* the regions that have an API; a witness comes after them */
+    size_t n_nodes;   /* of each region */
     struct dev_node all[DEV_REGIONS_MAX * DEV_NODES_MAX]; /* region by region */
     size_t n_all;
     const char *identity_home; /* the region where users change */

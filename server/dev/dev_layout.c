@@ -102,7 +102,24 @@ static enum errc read_regions(struct dev *dev, struct err *err) {
         }
         at += at[len] == ',' ? len + 1 : len;
     }
+    dev->n_serving = dev->n_regions;
     return dev->n_regions > 0 ? OK : err_set(err, ERR_INVALID_PARAMETER, "--regions is empty");
+}
+
+static enum errc add_witness(struct dev *dev, const char *name, struct err *err) {
+    for (size_t i = 0; i < dev->n_regions; i++) {
+        if (strcmp(dev->regions[i].name, name) == 0) {
+            return err_set(err, ERR_INVALID_PARAMETER,
+                           "--witness: %s is among --regions, but a witness is a region of its own",
+                           name);
+        }
+    }
+    const enum errc code = add_region(dev, name, strlen(name), err);
+
+    if (code == OK) {
+        dev->regions[dev->n_serving].is_witness = true;
+    }
+    return code;
 }
 
 /* All regions have the same number of nodes, and one that is there keeps its own. */
@@ -179,6 +196,9 @@ enum errc dev_layout_open(struct dev *dev, struct err *err) {
     }
     if (code == OK) {
         code = read_regions(dev, err);
+    }
+    if (code == OK && dev->options->witness != NULL) {
+        code = add_witness(dev, dev->options->witness, err);
     }
     if (code == OK) {
         code = settle_nodes(dev, err);
@@ -292,6 +312,12 @@ static enum errc certificate_fits(const char *cert, const struct dev_region *reg
         return OK;
     }
     code = tls_cert_name(cert, &name, err);
+    if (code == OK && name.is_witness != region->is_witness) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "%s was made as %s: name it in %s, or give another --data", region->folder,
+                       name.is_witness ? "a witness" : "a full region",
+                       name.is_witness ? "--witness" : "--regions");
+    }
     if (code == OK) {
         code = tls_cert_expiry(cert, &end_s, err);
     }
@@ -305,6 +331,11 @@ static enum errc certificate_fits(const char *cert, const struct dev_region *reg
 static enum errc make_certificate(const struct dev *dev, const struct dev_region *region,
                                   const struct dev_node *node, struct err *err) {
     char ca_cert[DEV_PATH], ca_key[DEV_PATH];
+    const struct tls_order order = {.ca_cert_path = ca_cert,
+                                    .ca_key_path = ca_key,
+                                    .region = region->name,
+                                    .node = node->id,
+                                    .is_witness = region->is_witness};
     struct pair pair;
     bool fits;
     enum errc code;
@@ -316,8 +347,7 @@ static enum errc make_certificate(const struct dev *dev, const struct dev_region
     if (code != OK || fits) {
         return code;
     }
-    code =
-        tls_cert_create(ca_cert, ca_key, region->name, node->id, pair.new_cert, pair.new_key, err);
+    code = tls_pair_create(&order, pair.new_cert, pair.new_key, err);
     return code == OK ? pair_end(&pair, err) : code;
 }
 
@@ -350,7 +380,7 @@ static const char *former_home(const struct dev *dev, const struct dev_region *r
 static const char *choose_home(const struct dev *dev) {
     const char *made = NULL;
 
-    for (size_t i = 0; i < dev->n_regions; i++) {
+    for (size_t i = 0; i < dev->n_serving; i++) {
         const struct dev_region *region = &dev->regions[i];
         const char *home = region->made_with != 0 ? former_home(dev, region) : NULL;
         if (home != NULL) {

@@ -1,7 +1,9 @@
 #include "server/setup/announce.h"
 
 #include "base/print.h"
+#include "crypto/tls/tls.h"
 #include "net/cloud_address.h"
+#include "net/peer_regions.h"
 #include "server/command/members.h"
 #include "server/node/join.h"
 
@@ -21,6 +23,8 @@ bool announce_is_for(const json_t *peer) {
 /* Announces the new region to `peer`, trying its nodes in turn. The request is idempotent. */
 static enum errc introduce(const struct config *config, const json_t *peer, const json_t *request,
                            struct err *err) {
+    const struct tls_label label =
+        tls_region_label(member_text(peer, "name"), member_bool(peer, "witness"));
     enum errc code = ERR_UNAVAILABLE;
     int status = 0;
 
@@ -29,7 +33,7 @@ static enum errc introduce(const struct config *config, const json_t *peer, cons
         const size_t len = strcspn(at, ",");
         char address[LIMIT_ADDRESS + 1];
         struct join_call call = {.address = address,
-                                 .region = member_text(peer, "name"),
+                                 .region = label.text,
                                  .ca_path = config->peer_ca,
                                  .cert_path = config->peer_cert,
                                  .key_path = config->peer_key,
@@ -47,19 +51,26 @@ static enum errc introduce(const struct config *config, const json_t *peer, cons
 void announce_to_peers(const struct config *config, const json_t *peers, const json_t *request,
                        const char *ca_sha256) {
     const char *region = member_text(request, "region");
+    const char *addresses = member_text(request, "addresses");
+    const char *option = peer_addresses_are_of_witness(addresses) ? " --witness"
+                         : member_is(request, "how", "isolated")  ? " --isolated"
+                                                                  : "";
     const json_t *peer;
     size_t i;
 
     json_array_foreach(peers, i, peer) {
         const char *name = member_text(peer, "name");
         struct err why;
-        if (announce_is_for(peer) && introduce(config, peer, request, &why) != OK) {
+        /* A witness needs to know only the regions that can be full members of its groups. */
+        const bool is_needed = !member_bool(peer, "witness") || option[0] == '\0';
+
+        if (is_needed && announce_is_for(peer) && introduce(config, peer, request, &why) != OK) {
             print(stderr,
                   "redoubt: could not announce %s to %s: %s\n"
                   "When both regions are up, run this on a node of %s:\n"
                   "  sudo redoubt region add %s --address %s --ca-sha256 %s%s\n",
-                  region, name, why.message, name, region, member_text(request, "addresses"),
-                  ca_sha256, member_is(request, "how", "isolated") ? " --isolated" : "");
+                  region, name, why.message, name, region, peer_addresses_bare(addresses),
+                  ca_sha256, option);
         }
     }
 }

@@ -76,11 +76,11 @@ static const char *bind_of(const struct setup_address *own, const char *given) {
     return own->host[0] == '[' ? "[::]" : "0.0.0.0";
 }
 
-static enum errc add_listeners(struct setup *all, const struct setup_address *own,
+static enum errc add_listeners(struct setup *all, const struct setup_address *own, bool has_api,
                                const struct cli *cli, struct err *err) {
     const char *bind = bind_of(own, arg_text(cli, "bind"));
     char text[LIMIT_ADDRESS + 1];
-    enum errc code = add_listener(all, "api listen", bind, own->port, err);
+    enum errc code = has_api ? add_listener(all, "api listen", bind, own->port, err) : OK;
 
     code = code == OK ? add_listener(all, "peer listen", bind, own->port + SETUP_PEER, err) : code;
     setup_add_text(all, SETUP_SETTING, "peer address", setup_address_text(own, SETUP_PEER, text));
@@ -96,11 +96,8 @@ static enum errc add_listeners(struct setup *all, const struct setup_address *ow
 static enum errc make_config(const struct site *site, const struct setup *setup,
                              const struct setup_address *own, const struct cli *cli,
                              struct buf *out, struct err *err) {
-    static const char *const files[][2] = {{"api tls_cert", "api.crt"},
-                                           {"api tls_key", "api.key"},
-                                           {"peer ca", SETUP_CA},
-                                           {"peer cert", "node.crt"},
-                                           {"peer key", "node.key"}};
+    static const char *const files[][2] = {
+        {"peer ca", SETUP_CA}, {"peer cert", "node.crt"}, {"peer key", "node.key"}};
     struct setup all;
     enum errc code;
 
@@ -108,7 +105,11 @@ static enum errc make_config(const struct site *site, const struct setup *setup,
     all.entries.cap += LIMIT_INVITATION;
     setup_add_text(&all, SETUP_SETTING, "node region", setup_find(setup, SETUP_FACT, "region"));
     setup_add_text(&all, SETUP_SETTING, "node data", site->has_data_inside ? "data" : site->data);
-    code = add_listeners(&all, own, cli, err);
+    code = add_listeners(&all, own, !setup_is_of_witness(setup), cli, err);
+    if (!setup_is_of_witness(setup)) {
+        setup_add_text(&all, SETUP_SETTING, "api tls_cert", "api.crt");
+        setup_add_text(&all, SETUP_SETTING, "api tls_key", "api.key");
+    }
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         setup_add_text(&all, SETUP_SETTING, files[i][0], files[i][1]);
     }
@@ -282,8 +283,13 @@ enum errc install_start(const struct site *site, const struct setup *setup, cons
     if (code != OK) {
         return code;
     }
-    print(stdout, "This node of %s %s at https://%s\n", region, starts ? "serves" : "will serve",
-          setup_address_text(&own, 0, address));
+    if (setup_is_of_witness(setup)) {
+        print(stdout, "The witness %s %s the other regions at %s\n", region,
+              starts ? "answers" : "will answer", setup_address_text(&own, SETUP_PEER, address));
+    } else {
+        print(stdout, "This node of %s %s at https://%s\n", region,
+              starts ? "serves" : "will serve", setup_address_text(&own, 0, address));
+    }
     if (site->is_service && !starts) {
         print(stdout, "Start it:  systemctl enable --now redoubt\n");
     } else if (!starts) {

@@ -31,7 +31,7 @@ struct invite {
     struct cli *cli;
     const struct config *config;
     const char *ca_key;
-    bool is_isolated;
+    bool is_isolated, is_witness;
     struct credentials *credentials; /* owned; has no keys if the node has no credentials file */
     char usual_ca_key[PATH_MAX];
     json_t *status, *regions; /* owned; the responses of ReadNode and ListRegions */
@@ -74,11 +74,12 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
     const json_t *row;
     size_t i;
 
-    if (invite->is_isolated && !guest->is_new_region) {
+    if ((invite->is_isolated || invite->is_witness) && !guest->is_new_region) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "--isolated is for new regions, and %s would be a node of %s: write "
+                       "%s is for new regions, and %s would be a node of %s: write "
                        "REGION=%s",
-                       guest->address.host, guest->region, guest->address.host);
+                       invite->is_witness ? "--witness" : "--isolated", guest->address.host,
+                       guest->region, guest->address.host);
     }
     (void)setup_address_text(&guest->address, SETUP_PEER, peer);
     for (const struct guest *other = invite->guests; other < guest; other++) {
@@ -94,8 +95,9 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
         }
     }
     json_array_foreach(member_get(invite->regions, "regions"), i, row) {
+        /* A new machine may take the place of a lost witness, which has nothing of its own. */
         if (guest->is_new_region && member_is(row, "name", guest->region) &&
-            !member_bool(row, "removed")) {
+            !member_bool(row, "removed") && !(invite->is_witness && member_bool(row, "witness"))) {
             return err_set(err, ERR_RESOURCE_EXISTS,
                            "region %s already exists: to add nodes, run `redoubt invite` on its "
                            "first machine. If that machine has never joined, first run `redoubt "
@@ -167,6 +169,12 @@ static enum errc check_request(struct invite *invite, struct err *err) {
     code = code == OK ? find_own_address(invite, err) : code;
     code = code == OK ? root_credentials_load(invite->config, &invite->credentials, err) : code;
     code = code == OK && invite->is_isolated ? region_check_isolation(server, err) : code;
+    if (code == OK && invite->is_witness && invite->config->identity_home[0] == '\0') {
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "%s shares its identities with no other region, so it "
+                       "can have no failover group and no witness: set [identity] home",
+                       server->region);
+    }
     for (size_t i = 0; code == OK && i < invite->n; i++) {
         code = check_guest(invite, &invite->guests[i], err);
     }
@@ -196,6 +204,19 @@ static void add_peer(struct setup *setup, const char *region, const char *addres
     setup_add(setup, SETUP_SETTING, name, addresses, len);
 }
 
+/* Adds a row of ListRegions. A witness and an isolated region need to know no witness. */
+static void add_known_peer(const struct invite *invite, const json_t *row, struct setup *setup) {
+    const bool is_witness = member_bool(row, "witness");
+    AUTO(buf_fini) struct buf addresses;
+
+    buf_init(&addresses, LIMIT_INVITATION);
+    buf_printf(&addresses, "%s%s", is_witness ? WITNESS_PREFIX : "", member_text(row, "addresses"));
+    setup->entries.failed = setup->entries.failed || addresses.failed;
+    if (announce_is_for(row) && !(is_witness && (invite->is_witness || invite->is_isolated))) {
+        add_peer(setup, member_text(row, "name"), (const char *)addresses.data, addresses.len);
+    }
+}
+
 /* Adds this region to the [peers] settings of a new region. The address list includes the nodes
  * that this command is inviting. */
 static void add_own_region(const struct invite *invite, struct setup *setup) {
@@ -223,29 +244,25 @@ static void add_own_region(const struct invite *invite, struct setup *setup) {
 
 static enum errc add_for_region(const struct invite *invite, const struct guest *guest,
                                 struct setup *setup, struct err *err) {
+    const bool is_trusted = !invite->is_isolated && !invite->is_witness;
     char text[LIMIT_ADDRESS + 1];
     const json_t *row;
     size_t i;
 
-    if (!invite->is_isolated && invite->config->identity_home[0] != '\0') {
+    if (is_trusted && invite->config->identity_home[0] != '\0') {
         setup_add_text(setup, SETUP_SETTING, "identity home", invite->config->identity_home);
     }
     add_own_region(invite, setup);
     json_array_foreach(member_get(invite->regions, "regions"), i, row) {
-        const char *addresses = member_text(row, "addresses");
-        if (announce_is_for(row)) {
-            add_peer(setup, member_text(row, "name"), addresses, strlen(addresses));
-        }
+        add_known_peer(invite, row, setup);
     }
     for (const struct guest *other = invite->guests; other < invite->guests + invite->n; other++) {
-        if (other->is_new_region && other != guest) {
+        if (other->is_new_region && other != guest && !invite->is_witness) {
             (void)setup_address_text(&other->address, SETUP_PEER, text);
             add_peer(setup, other->region, text, strlen(text));
         }
     }
-    return invite->is_isolated
-               ? OK
-               : setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err);
+    return is_trusted ? setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err) : OK;
 }
 
 /* An isolated region creates its own root access key. Any other machine gets a copy of this node's
@@ -279,11 +296,11 @@ static enum errc add_credentials(const struct invite *invite, struct setup *setu
 static enum errc make_setup(const struct invite *invite, const struct guest *guest,
                             struct setup *setup, struct err *err) {
     const struct config *config = invite->config;
-    enum errc code =
-        setup_add_node(setup, guest->region, guest->hosts, config->peer_ca, invite->ca_key, err);
+    enum errc code = (invite->is_witness ? setup_add_witness : setup_add_node)(
+        setup, guest->region, guest->hosts, config->peer_ca, invite->ca_key, err);
 
     code = code == OK ? setup_add_file(setup, SETUP_PUBLIC, SETUP_CA, config->peer_ca, err) : code;
-    code = code == OK ? add_credentials(invite, setup, err) : code;
+    code = code == OK && !invite->is_witness ? add_credentials(invite, setup, err) : code;
     if (code != OK) {
         return code;
     }
@@ -341,7 +358,10 @@ static enum errc print_line(struct cli *cli, const struct guest *guest,
         return OK;
     }
     print(stdout, "# On %s, %s %s (good once, for an hour):\n", guest->address.host,
-          guest->is_new_region ? "for the new region" : "for a new node of", guest->region);
+          arg_on(cli, "witness") ? "for the witness"
+          : guest->is_new_region ? "for the new region"
+                                 : "for a new node of",
+          guest->region);
     return print_bytes(stdout, line.data, line.len)
                ? OK
                : err_set(err, ERR_IO, "the invitation could not be printed");
@@ -351,6 +371,7 @@ static enum errc invite_one(const struct invite *invite, const struct guest *gue
                             struct err *err) {
     struct invitation invitation = invite->common;
     struct invitation_row row = {.kind = !guest->is_new_region ? INVITATION_NODE
+                                         : invite->is_witness  ? INVITATION_WITNESS
                                          : invite->is_isolated ? INVITATION_ISOLATED_REGION
                                                                : INVITATION_REGION};
     AUTO(json_text_release) json_t *peer = NULL;
@@ -368,8 +389,10 @@ static enum errc invite_one(const struct invite *invite, const struct guest *gue
     code = code == OK ? invitation_seal(&invitation, &setup, &sealed, err) : code;
     setup_fini(&setup);
     if (code == OK && guest->is_new_region) {
-        peer = MEMBERS("region", guest->region, "addresses", row.address, "how",
-                       invite->is_isolated ? "isolated" : "trusted");
+        peer =
+            MEMBERS("region", guest->region, "how", invite->is_isolated ? "isolated" : "trusted");
+        member_set(peer, "addresses",
+                   json_sprintf("%s%s", invite->is_witness ? WITNESS_PREFIX : "", row.address));
         code = server_call(server, "AddRegion", peer, NULL, err);
     }
     code = code == OK ? store_invitation(server, &invitation, &row, &sealed, err) : code;
@@ -384,8 +407,10 @@ static enum errc invite_one(const struct invite *invite, const struct guest *gue
 }
 
 static enum errc run_invite(struct cli *cli, struct err *err) {
-    struct invite invite = {
-        .cli = cli, .ca_key = arg_text(cli, "ca-key"), .is_isolated = arg_on(cli, "isolated")};
+    struct invite invite = {.cli = cli,
+                            .ca_key = arg_text(cli, "ca-key"),
+                            .is_isolated = arg_on(cli, "isolated"),
+                            .is_witness = arg_on(cli, "witness")};
     char *const *machines = arg_words(cli, "machine", &invite.n);
     const char *given = arg_text(cli, "config");
     char path[PATH_MAX];
@@ -422,8 +447,14 @@ const struct command invite_commands[] = {
          OPT_CONFIG,
          OPT(ARG_FILE, "ca-key", "FILE", "The CA's key (default: ca.key beside the configuration)"),
          OPT_SWITCH("isolated",
-                    "The new regions get neither the CA's key nor this region's identities"),
+                    "The new regions get neither the CA's key nor this region's identities",
+                    .group = 1),
+         OPT_SWITCH("witness",
+                    "The new region is a witness: it votes in failover groups, but cannot read "
+                    "their secrets",
+                    .group = 1),
          OPT_JSON),
-     .example = "node2.example.org node3.example.org\neu-west-1=node4.example.org",
+     .example = "node2.example.org node3.example.org\neu-west-1=node4.example.org\n--witness "
+                "eu-north-1=witness.example.org",
      .run = run_invite},
     {0}};

@@ -133,7 +133,8 @@ static enum errc run_join(struct cli *cli, struct err *err) {
     code = code == OK ? set_up(&site, &invitation, &setup, cli, err) : code;
     wipe(&invitation, sizeof(invitation));
     site_close(&site, code == OK);
-    if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL) {
+    if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL &&
+        !setup_is_of_witness(&setup)) {
         print(stdout,
               "Region %s is set up in %s. Keep a copy of its " SETUP_ROOT_KEY
               " elsewhere: without it the region's secrets are lost.\n",

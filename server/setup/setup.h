@@ -82,6 +82,13 @@ const char *setup_find(const struct setup *setup, enum setup_kind kind, const ch
 MUSTCHECK enum errc setup_add_node(struct setup *setup, const char *region, const char *hosts,
                                    const char *ca, const char *ca_key, struct err *err);
 
+/* Adds the region, the address and the peer certificate of a witness, which has no API. */
+MUSTCHECK enum errc setup_add_witness(struct setup *setup, const char *region, const char *host,
+                                      const char *ca, const char *ca_key, struct err *err);
+static inline bool setup_is_of_witness(const struct setup *setup) {
+    return setup_find(setup, SETUP_SETTING, "node witness") != NULL;
+}
+
 /* Appends the settings as a configuration file. If a setting occurs twice, the first entry wins.
  * Returns ERR_INVALID_PARAMETER if a value cannot be quoted. */
 MUSTCHECK enum errc setup_write_config(const struct setup *setup, struct buf *out, struct err *err);

@@ -122,7 +122,7 @@ static enum errc engine_open_database(struct engine *engine, const char *path, u
     char *message = NULL;
     enum errc code;
 
-    engine->cache = rocksdb_cache_create_lru(cache_bytes ? cache_bytes : cache_bytes_default);
+    engine->cache = rocksdb_cache_create_lru(cache_bytes);
     for (size_t i = 0; i < FAMILY_COUNT; i++) {
         options[i] = options_of(engine, (enum family)i);
     }
@@ -272,7 +272,7 @@ static enum errc open_parts(struct engine *engine, const char *path, uint64_t ca
     const bool is_live = engine->use == ENGINE_LIVE;
     enum errc code;
 
-    engine->hot = hot_new(is_live ? LIMIT_RECORD_CACHE : cache_bytes_apart);
+    engine->hot = hot_new(cache_bytes < LIMIT_RECORD_CACHE ? cache_bytes : LIMIT_RECORD_CACHE);
     code = engine->hot != NULL ? engine_open_database(engine, path, cache_bytes, err)
                                : err_default(err, ERR_NO_MEMORY);
     if (code == OK) {
@@ -339,7 +339,9 @@ enum errc engine_open_live(const struct engine_options *options, struct engine *
         engine_close(engine);
         return code;
     }
-    return open_parts(engine, path, options->cache_bytes, ret, err);
+    return open_parts(engine, path,
+                      options->cache_bytes != 0 ? options->cache_bytes : cache_bytes_default, ret,
+                      err);
 }
 
 void engine_close(struct engine *engine) {

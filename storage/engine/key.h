@@ -41,8 +41,8 @@ enum key_space {
 };
 
 enum {
-    /* The longest keys are those of KEY_SPACE_OUTBOX, which have at most 662 bytes. */
-    KEY_MAX = 704
+    /* The longest keys have the hidden name of a witness's item, and at most 714 bytes. */
+    KEY_MAX = 720
 };
 
 struct key {

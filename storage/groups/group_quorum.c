@@ -7,8 +7,8 @@
 size_t group_count_voters(const Redoubt__GroupConfig *config) {
     size_t voters = 0;
 
-    for (size_t i = 0; i < config->n_members; i++) {
-        voters += config->members[i]->is_joining ? 0 : 1;
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        voters += group_participant(config, i)->is_joining ? 0 : 1;
     }
     return voters;
 }
@@ -18,7 +18,7 @@ size_t group_majority(const Redoubt__GroupConfig *config) {
 }
 
 bool group_has_voter(const Redoubt__GroupConfig *config, const char *region) {
-    const Redoubt__GroupMember *member = group_find_member(config, region);
+    const Redoubt__GroupMember *member = group_find_participant(config, region);
 
     return member != NULL && !member->is_joining;
 }

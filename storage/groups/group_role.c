@@ -76,7 +76,8 @@ Redoubt__Group *groups_find_overlap(const Redoubt__Groups *groups,
                                     const Redoubt__GroupConfig *config, uint64_t own_id) {
     for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
         const Redoubt__GroupConfig *other = groups->items[i]->config;
-        if (groups->items[i]->id != own_id && strcmp(other->account, config->account) == 0 &&
+        if (groups->items[i]->id != own_id && !config_is_sealed(config) &&
+            strcmp(other->account, config->account) == 0 &&
             (prefixes_overlap(other->prefix, config->prefix) ||
              (other->owns_keys && config->owns_keys))) {
             return groups->items[i];
@@ -85,13 +86,38 @@ Redoubt__Group *groups_find_overlap(const Redoubt__Groups *groups,
     return groups_find_name(groups, config->name);
 }
 
-Redoubt__GroupMember *group_find_member(const Redoubt__GroupConfig *config, const char *region) {
-    for (size_t i = 0; i < config->n_members; i++) {
-        if (strcmp(config->members[i]->region, region) == 0) {
-            return config->members[i];
+size_t group_count_participants(const Redoubt__GroupConfig *config) {
+    return config->n_members + config->n_witnesses;
+}
+
+Redoubt__GroupMember *group_participant(const Redoubt__GroupConfig *config, size_t index) {
+    return index < config->n_members ? config->members[index]
+                                     : config->witnesses[index - config->n_members];
+}
+
+static Redoubt__GroupMember *find_region(Redoubt__GroupMember *const *members, size_t n,
+                                         const char *region) {
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(members[i]->region, region) == 0) {
+            return members[i];
         }
     }
     return NULL;
+}
+
+Redoubt__GroupMember *group_find_member(const Redoubt__GroupConfig *config, const char *region) {
+    return find_region(config->members, config->n_members, region);
+}
+
+Redoubt__GroupMember *group_find_witness(const Redoubt__GroupConfig *config, const char *region) {
+    return find_region(config->witnesses, config->n_witnesses, region);
+}
+
+Redoubt__GroupMember *group_find_participant(const Redoubt__GroupConfig *config,
+                                             const char *region) {
+    Redoubt__GroupMember *member = group_find_member(config, region);
+
+    return member != NULL ? member : group_find_witness(config, region);
 }
 
 bool group_keeps_name(const Redoubt__GroupConfig *config, const char *region) {

@@ -22,6 +22,11 @@ bool group_is_older(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoc
 /* Returns true if one prefix begins with the other. */
 bool prefixes_overlap(const char *a, const char *b);
 
+/* The `members` of a configuration are the full members, which have the secrets. The participants
+ * of the protocol are these members, followed by the witnesses. */
+size_t group_count_participants(const Redoubt__GroupConfig *config);
+Redoubt__GroupMember *group_participant(const Redoubt__GroupConfig *config, size_t index);
+
 /* These functions return NULL if there is no match. `groups` may be NULL. */
 Redoubt__Group *groups_find_secret(const Redoubt__Groups *groups, const char *account,
                                    const char *name);
@@ -32,6 +37,9 @@ Redoubt__Group *groups_find_name(const Redoubt__Groups *groups, const char *name
 Redoubt__Group *groups_find_overlap(const Redoubt__Groups *groups,
                                     const Redoubt__GroupConfig *config, uint64_t own_id);
 Redoubt__GroupMember *group_find_member(const Redoubt__GroupConfig *config, const char *region);
+Redoubt__GroupMember *group_find_witness(const Redoubt__GroupConfig *config, const char *region);
+Redoubt__GroupMember *group_find_participant(const Redoubt__GroupConfig *config,
+                                             const char *region);
 Redoubt__GroupPeer *group_peer(const Redoubt__GroupLog *log, const char *region);
 /* `grouped` may be NULL. */
 Redoubt__GroupReplica *grouped_replica(const Redoubt__Grouped *grouped, const char *region);

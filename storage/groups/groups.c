@@ -1,49 +1,14 @@
 #include "storage/groups/groups.h"
 
-#include "base/bytes.h"
-#include "storage/txn_inner.h"
+#include "storage/groups/group_rows.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* The second byte of a key. These numbers are stored, and must never change. */
-enum row_kind {
-    ROW_GROUPS = 0,
-    ROW_LEFT = 1,
-    ROW_LOG = 2,
-    ROW_HEAD = 3,
-    ROW_CHANGE = 4,
-    ROW_TOMBSTONE = 5,
-    ROW_PENDING = 6,
-    ROW_IDENTITY_GROUP = 7,
-    ROW_STAGED = 8,
-    ROW_LOST_CHANGES = 9,
-};
-
-static void key_of_row(struct key *out, enum row_kind kind) {
-    key_begin(out, KEY_SPACE_GROUP);
-    out->data[out->len++] = (uint8_t)kind;
-}
-
-static void key_add_number(struct key *key, uint64_t number) {
-    put_be64(key->data + key->len, number);
-    key->len += sizeof(number);
-}
-
-static void key_of_group(struct key *out, enum row_kind kind, uint64_t id) {
-    key_of_row(out, kind);
-    key_add_number(out, id);
-}
-
 static void key_of_change(struct key *out, uint64_t id, uint64_t stamp) {
     key_of_group(out, ROW_CHANGE, id);
     key_add_number(out, stamp);
-}
-
-static bool key_of_name(struct key *out, enum row_kind kind, uint64_t id, const char *name) {
-    key_of_group(out, kind, id);
-    return key_add_text(out, name, LIMIT_NAME);
 }
 
 void groups_release(Redoubt__Groups **groups) {

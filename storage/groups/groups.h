@@ -28,6 +28,11 @@ static inline bool config_is_of_identities(const Redoubt__GroupConfig *config) {
     return config->has_model;
 }
 
+/* Returns true for the configuration that a witness keeps. */
+static inline bool config_is_sealed(const Redoubt__GroupConfig *config) {
+    return config->has_sealed;
+}
+
 /* Sets an optional scalar field of a record. */
 #define FIELD_SET(record, field, value) ((record)->has_##field = true, (record)->field = (value))
 

@@ -49,7 +49,7 @@ set(WITHOUT_SANITIZERS agent_systemd back_in_time balancers backup backup_drill 
     install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
-    guarantees soak tools_vault upgrade portable ${CLIENTS})
+    guarantees soak tools_vault upgrade portable witness_losses witness_secrecy ${CLIENTS})
 # A process starts slowly under the sanitizers, so CI uses them only for the files in this list. Those files send bad input or cover the main paths.
 # CI runs all other files with the release build, and the tier all repeats them under the sanitizers.
 set(SANITIZED_IN_CI attacks bad_input failing_memory feed group_automatic group_majority group_pipeline groups harness iam import_files parameters rotation
@@ -104,7 +104,7 @@ needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgres
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
-set(COSTS packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_keys=90 one_name=60 balancers=45 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
+set(COSTS packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_keys=90 one_name=60 witness=120 witness_secrecy=50 balancers=45 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
     crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=130 backup_targets=120 history_members=120
     damaged_stores=110 sick_nodes=110 directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
     canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80

@@ -46,7 +46,8 @@ def find_pending(regions: Sockets) -> list[str]:
             if report is None or report["pending"] > 0:
                 pending.append(report["reason"] if report else f"{region} has no leader")
                 break
-            identities[region] = [report.get(member) for member in ("home", "epoch", "revision", "deactivations")]
+            if not report.get("witness"):
+                identities[region] = [report.get(member) for member in ("home", "epoch", "revision", "deactivations")]
     for region, copy in identities.items():
         home = copy[0]
         if (home is None and not stopped) or copy != identities.get(home, copy):

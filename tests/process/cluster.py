@@ -135,13 +135,16 @@ class Cluster:
     """A node is named as `redoubt fault` names it: "us-east-1" in regions of one node, "us-east-1/0" and so on in larger ones, where
     "us-east-1" means all nodes of the region (or its node 0, as an endpoint)."""
 
-    def __init__(self, regions=REGIONS, options=(), nodes=1, spares=0):
+    witness = None
+
+    def __init__(self, regions=REGIONS, options=(), nodes=1, spares=0, witness=None):
         """`options` go to `redoubt dev`, which writes the configurations. `spares`: so many nodes a region may add_node() later."""
         self.regions = list(regions)
+        self.witness = witness
         self.n_nodes = nodes
         self.folder = evidence.create("cluster-")
         self.data = self.folder / "data"
-        self.port = free_base_port(len(self.regions), nodes + spares)
+        self.port = free_base_port(len(self.places), nodes + spares)
         self.processes = {}  # node: what runs
         self.paused = set()
         self.binaries = {}  # node: the program that it is, where that is another one than BINARY
@@ -150,10 +153,15 @@ class Cluster:
                       if line and not line.startswith("#")).split()
         self.access_key, self.secret_key = fields[0], fields[1]
 
+    @property
+    def places(self):
+        """The regions that serve clients, and then the witness."""
+        return [*self.regions, self.witness] if self.witness else self.regions
+
     def prepare(self, *options):
         subprocess.run(
             [BINARY, "dev", "--start", "no", "--data", str(self.data), "--port", str(self.port), "--nodes", str(self.n_nodes),
-             "--regions", ",".join(self.regions), "--account", ACCOUNT, *options],
+             "--regions", ",".join(self.regions), "--account", ACCOUNT, *(("--witness", self.witness) if self.witness else ()), *options],
             check=True, timeout=60)
 
     def add_node(self, region):
@@ -194,9 +202,9 @@ class Cluster:
     def nodes_of(self, *names):
         """The nodes that these names mean; all without names."""
         nodes = []
-        for name in names or self.regions:
+        for name in names or self.places:
             region, _, number = name.partition("/")
-            assert region in self.regions and (not number or int(number) < self.n_nodes), name
+            assert region in self.places and (not number or int(number) < self.n_nodes), name
             if number or self.n_nodes == 1:
                 nodes.append(name)
             else:
@@ -230,7 +238,7 @@ class Cluster:
     def simulated_host(self, name):
         """Returns the number of the node's machine in the simulator."""
         region, _, number = name.partition("/")
-        return 1 + PORT_STEP * self.regions.index(region) + int(number or 0)
+        return 1 + PORT_STEP * self.places.index(region) + int(number or 0)
 
     def binary(self, name):
         return self.binaries.get(self.node(name), BINARY)
@@ -241,11 +249,11 @@ class Cluster:
 
     def endpoint(self, name):
         region, _, number = name.partition("/")
-        return f"http://{self.host(name)}:{self.port + PORT_STEP * self.regions.index(region) + int(number or 0)}"
+        return f"http://{self.host(name)}:{self.port + PORT_STEP * self.places.index(region) + int(number or 0)}"
 
     def metrics_endpoint(self, name):
         region, _, number = name.partition("/")
-        return f"http://{self.host(name)}:{self.port + DOOR_OFFSETS[-1] + PORT_STEP * self.regions.index(region) + int(number or 0)}"
+        return f"http://{self.host(name)}:{self.port + DOOR_OFFSETS[-1] + PORT_STEP * self.places.index(region) + int(number or 0)}"
 
     def endpoints(self, region):
         return [self.endpoint(node) for node in self.nodes_of(region)]
@@ -270,14 +278,15 @@ class Cluster:
                     self.command(node),
                     stdout=log, stderr=log, env={**BIND_NOW, **os.environ, **host, **(env or {})}, preexec_fn=limit if files else None)
         if wait:
-            for name in names or self.regions:
+            for name in names or self.places:
                 self.wait_ready(name)
         return self
 
     def health(self, node, timeout=2.0):
         """(HTTP status, what it says) of a node; (0, {}) without an answer."""
+        endpoint = self.metrics_endpoint(node) if self.region_of(node) == self.witness else self.endpoint(node)
         try:
-            with urllib.request.urlopen(self.endpoint(node) + "/health", timeout=timeout) as answer:
+            with urllib.request.urlopen(endpoint + "/health", timeout=timeout) as answer:
                 return answer.status, json.load(answer)
         except urllib.error.HTTPError as error:
             try:
@@ -333,7 +342,7 @@ class Cluster:
     def wait_idle(self, seconds=WAIT_SECONDS):
         """Waits until the running regions have finished their background work. They must run the current release."""
         wait_idle({region: [self.node_data(node) / "admin.sock" for node in self.nodes_of(region) if node in self.processes and node not in self.paused]
-                   for region in self.regions}, seconds)
+                   for region in self.places}, seconds)
         return self
 
     def kill(self, name, signal_number=signal.SIGKILL):

@@ -131,6 +131,39 @@ def test_a_deployment_grows(machines):
         machine.stop()
 
 
+def test_a_witness_is_invited_and_replaced(machines):
+    a, b, witness, replacement, c = machines[:5]
+    a.init().start()
+    b.join(*a.invite(f"{WEST}={b.host}"))
+    b.start()
+
+    def admit(machine):
+        line = a.run("invite", "--witness", f"{ASIA}={machine.host}").stdout.splitlines()[-1]
+        machine.join(shlex.split(line)[1])
+        machine.start()
+        files = sorted(path.name for path in machine.folder.iterdir() if path.is_file())
+        assert files == ["ca.crt", "node.crt", "node.key", "redoubt.conf", "root.key"]
+
+    def is_protected(name):
+        done = subprocess.run([BINARY, "failover-group", "show", name, "--config", b.config], capture_output=True, text=True, timeout=60)
+        return "An automatic failover is possible now" in done.stdout and re.search(rf"{ASIA} \(witness\) +in-sync", done.stdout)
+    admit(witness)
+    a.run("failover-group", "create", "apps", "--regions", f"{EAST},{WEST}", "--witness", ASIA, "--acks", "majority", "--automatic")
+    client(a.admin()).create_secret(Name="db", SecretString="first")
+    eventually(lambda: is_protected("apps") and is_protected("@identities"), every=0.2)
+    witness.stop()
+    admit(replacement)
+    eventually(lambda: is_protected("apps") and is_protected("@identities"), every=0.2)
+
+    # A region that is invited later and the witness know each other.
+    c.join(*a.invite(f"{EUROPE}={c.host}"))
+    c.start()
+    assert re.search(rf"{ASIA} .* witness", c.run("region", "list").stdout) and EUROPE in replacement.run("region", "list").stdout
+    a.stop()
+    client(a.admin(), WEST, b.host).put_secret_value(SecretId="db", SecretString="second")
+    assert "already exists" in b.run("invite", "--witness", f"{EUROPE}={witness.host}", status=1).stderr
+
+
 def test_an_invitation_is_good_once_and_tells_nobody_else(machines):
     a, b, c = machines[:3]
     a.init().start()

@@ -4,7 +4,7 @@
     check.py names            every transition of each model is a function of the code, every constant one of its enums
     check.py WHAT CC          every state of the configuration WHAT, with the C compiler CC for the verifier that SPIN makes
     check.py planted CC       each planted bug of replication.pml is found
-    check.py SET_planted CC   each planted bug of a set is found: groups and recovery (both in groups.pml), members or identities
+    check.py SET_planted CC   each planted bug of a set is found: groups, recovery and witness (all in groups.pml), members or identities
 
 A claim that fails is told as the shortest way to it.
 """
@@ -20,6 +20,7 @@ LINKS = ROOT / "replication" / "spec" / "replication.pml"
 GROUP_MODELS = {name: LINKS.with_name(f"{name}.pml") for name in ("groups", "members", "identities")}
 
 TRUSTED = dict(MAJORITY=1, TRUSTS_RESTARTS=1)
+WITNESS = dict(MAJORITY=1, WITNESS=1)
 
 # Each is as large as a few seconds allow, and large in another direction.
 CONFIGURATIONS = {
@@ -59,6 +60,9 @@ CONFIGURATIONS = {
     "groups_heir": dict(RESTORES=1, FAILURES=1, WRITES=2),
     "groups_rebuild": dict(REBUILDS=1, FAILURES=1, WRITES=2),
     "groups_identities": dict(IDENTITIES=1, FAILOVERS=1, FAILURES=1, WRITES=2),
+    "groups_witness": dict(WITNESS, FAILOVERS=3, WRITES=2),
+    "groups_witness_restart": dict(TRUSTED, WITNESS=1, RESTARTS=1, FAILOVERS=1, WRITES=1),
+    "groups_witness_lies": dict(WITNESS, LIES=2, FAILOVERS=2, WRITES=3),
     "identities_deltas": dict(CHANGES=2, CANDIDACIES=1),
     # In members.pml, a set of regions has a bit for each region.
     "members_promotion": dict(VOTERS=0b0011, JOINING=0b0100, RESTORABLE=0b0111),
@@ -76,6 +80,9 @@ BEYOND_CI = {
     "groups_rebuild_late_messages": dict(REBUILDS=1, WRITES=2, DELAYS=1),
     "groups_majority_rebuild": dict(MAJORITY=1, REBUILDS=1, FAILOVERS=1, WRITES=2),
     "groups_identities_failovers": dict(IDENTITIES=1, FAILOVERS=2, FAILURES=1, WRITES=2),
+    "groups_witness_pages": dict(WITNESS, FAILOVERS=2, NAMES=2, WRITES=3),
+    "groups_witness_rebuild": dict(WITNESS, REBUILDS=1, FAILOVERS=1, WRITES=2),
+    "groups_witness_rollback": dict(TRUSTED, WITNESS=1, RESTORES=1, FAILOVERS=1, WRITES=1),
     "identities_takeovers": dict(CHANGES=2, CANDIDACIES=2),
     "identities_three_entries": dict(ENTRIES=3, CHANGES=2, CANDIDACIES=2),
     "identities_restore": dict(MEMBERS=2, CHANGES=2, CANDIDACIES=1, RESTORES=1),
@@ -178,12 +185,19 @@ MEMBERS_PLANTED = {
     "NO_EXCEPTION": "members_removal",
     "RECOVERY_NOT_RESUMED": "members_deposed_primary",
 }
+WITNESS_PLANTED = {
+    "WITNESS_ONLY_VOTES": "groups_witness",
+    "WITNESS_LEADS": "groups_witness",
+    "WITNESS_COMPLETE_TRUSTED": "groups_witness_lies",
+    "SEALED_EPOCH_IGNORED": "groups_witness_lies",
+}
 PLANTED_BY_COMMAND = {
     "planted": PLANTED,
     "groups_planted": GROUPS_PLANTED,
     "recovery_planted": RECOVERY_PLANTED,
     "identities_planted": IDENTITIES_PLANTED,
     "members_planted": MEMBERS_PLANTED,
+    "witness_planted": WITNESS_PLANTED,
 }
 MEMORY_MB = 1900
 DEPTH = 100000

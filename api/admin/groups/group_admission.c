@@ -8,6 +8,13 @@
 #include <stdio.h>
 
 enum errc group_require_trust(struct task *task, const char *region) {
+    if (peer_regions_have_witness(task->service->regions, region)) {
+        return err_set(
+            task->err, ERR_INVALID_PARAMETER,
+            "%s is a witness, so it cannot be a full member or the primary. Name it with "
+            "--witness or --add-witness.",
+            region);
+    }
     return service_shares_identities(task->service, region)
                ? OK
                : err_set(task->err, ERR_INVALID_PARAMETER,

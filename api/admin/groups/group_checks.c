@@ -1,6 +1,7 @@
 #include "api/admin/groups/group_checks.h"
 
 #include "api/admin/groups/group_options.h"
+#include "api/admin/groups/group_witnesses.h"
 #include "base/node_id.h"
 #include "model/secret_id.h"
 #include "model/stages.h"
@@ -19,6 +20,8 @@
 #include <stdlib.h>
 
 enum {
+    KEY_PAUSE_MS = 50,
+    KEY_PAUSES_MAX = 80,
     OBSTACLES_MAX = 100, /* listed by one member; the rest are only counted */
     /* The distinct keys, and as many functions, that are checked in advance. A secret whose key is
      * not among them still shows up as a failure of the first copy. */
@@ -55,7 +58,9 @@ OP_OUT(OUT)
 struct member_check {
     struct task *task;
     struct out out;
-    Redoubt__GroupConfig needs;    /* collected if this region is the primary */
+    Redoubt__GroupConfig needs; /* collected if this region is the primary */
+    const Redoubt__Groups *groups;
+    unsigned n_pauses;
     const Redoubt__Group *present; /* NULL unless this region is a member already */
     char after[LIMIT_NAME + 1];
     unsigned scanned;
@@ -486,26 +491,9 @@ static enum errc scan_secrets(struct task *task) {
 /* Returns true if an earlier run of the same command has created `other`. */
 static bool is_repetition(struct task *task, const Redoubt__Group *other) {
     const struct group_checks *checks = task->work;
-    Redoubt__GroupConfig wanted = *checks->config;
-    bool is_equal = checks->id == 0 && is_primary(task) &&
-                    group_is_led_by(other, checks->primary) &&
-                    wanted.n_members == other->config->n_members;
 
-    for (size_t i = 0; is_equal && i < wanted.n_members; i++) {
-        is_equal = group_find_member(other->config, wanted.members[i]->region) != NULL;
-    }
-    if (!wanted.has_takes_keys) { /* the earlier run may have chosen the default */
-        wanted.has_takes_keys = wanted.takes_keys = other->config->takes_keys;
-    }
-    wanted.has_owns_keys = wanted.owns_keys = wanted.owns_keys || other->config->owns_keys;
-    wanted.members = other->config->members;
-    wanted.version = other->config->version;
-    wanted.created_ms = other->config->created_ms;
-    wanted.has_trusts_restarts = other->config->has_trusts_restarts;
-    wanted.trusts_restarts = other->config->trusts_restarts;
-    const char *asked = is_equal ? op_pack(task->arena, &wanted.base) : NULL;
-    const char *stored = op_pack(task->arena, &other->config->base);
-    return asked != NULL && stored != NULL && strcmp(asked, stored) == 0;
+    return checks->id == 0 && is_primary(task) && group_is_led_by(other, checks->primary) &&
+           group_options_repeat(task->arena, *checks->config, other->config);
 }
 
 static void check_region(struct member_check *check, const Redoubt__Groups *groups) {
@@ -525,6 +513,13 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
 
         if (strcmp(region, here) != 0 && group_require_trust(task, region) != OK) {
             object(check, take_error(task));
+        }
+    }
+    for (size_t i = 0; i < checks->config->n_witnesses; i++) {
+        const char *obstacle = group_witness_obstacle(task, checks->config->witnesses[i]->region);
+
+        if (obstacle != NULL) {
+            object(check, obstacle);
         }
     }
     if (other != NULL && other->is_leaving) {
@@ -549,6 +544,18 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
     }
 }
 
+/* The home creates the key for witnesses within a second of learning of the first one. */
+static enum errc check_when_ready(struct task *task) {
+    struct group_checks *checks = task->work;
+    struct member_check *check = checks->here;
+
+    if (group_witness_key_is_awaited(task, checks->config) && check->n_pauses++ < KEY_PAUSES_MAX) {
+        return task_pause(task, KEY_PAUSE_MS, check_when_ready);
+    }
+    check_region(check, check->groups);
+    return scan_secrets(task);
+}
+
 static enum errc check_here(struct task *task, task_fn *then) {
     struct group_checks *checks = task->work;
     struct member_check *check = checks->here = arena_alloc(task->arena, sizeof(*check));
@@ -562,6 +569,7 @@ static enum errc check_here(struct task *task, task_fn *then) {
                                    .out = {.count = op_int(0),
                                            .secrets = op_int(0),
                                            .level = op_int(task_status(task)->level)},
+                                   .groups = groups,
                                    .present = groups_find_id(groups, checks->id),
                                    .then = then};
     redoubt__group_config__init(&check->needs);
@@ -571,11 +579,7 @@ static enum errc check_here(struct task *task, task_fn *then) {
     code = task->arena->failed
                ? ERR_NO_MEMORY
                : admin_list_new(task, &check->out.obstacles, &group_obstacle_shape, OBSTACLES_MAX);
-    if (code != OK) {
-        return code;
-    }
-    check_region(check, groups);
-    return scan_secrets(task);
+    return code == OK ? check_when_ready(task) : code;
 }
 
 static const Redoubt__GroupConfig no_needs = REDOUBT__GROUP_CONFIG__INIT;
@@ -683,6 +687,11 @@ static void collect_member(struct task *task, const char *region, const struct o
                          "`redoubt node raise-level` in it.",
                          region, LEVEL_OF_GROUP_KEYS));
     }
+    /* A region of an older release does not see the witnesses, and reports no obstacle itself. */
+    if (checks->config->n_witnesses > 0 && out->level.value < LEVEL_OF_WITNESSES &&
+        out->count.value == 0) {
+        collect_failure(task, region, group_witness_level_obstacle(task, region));
+    }
     if (group_options_are_used(checks->config) && out->level.value < LEVEL_OF_MAJORITIES) {
         collect_failure(task, region, group_level_obstacle(task, region));
     }
@@ -695,7 +704,10 @@ static void collect_calls(struct task *task) {
         const struct peer_call *call = survey->calls[i];
         struct out out = {.needs = NULL};
 
-        if (group_call_read(task, call, &out_shape, &out)) {
+        if (call->may_be_to_witness && call->code == OK && call->status == 200) {
+            continue;
+        }
+        if (!call->may_be_to_witness && group_call_read(task, call, &out_shape, &out)) {
             collect_member(task, call->region, &out);
         } else {
             collect_failure(task, call->region,
@@ -743,6 +755,16 @@ static enum errc check_others(struct task *task) {
 
         if (is_checked(checks, region) && strcmp(region, task->service->region) != 0) {
             add_call(task, region);
+        }
+    }
+    /* A new witness only has to answer. The full members report a witness that they do not know. */
+    for (size_t i = 0; i < checks->config->n_witnesses; i++) {
+        const Redoubt__GroupMember *witness = checks->config->witnesses[i];
+
+        if (witness->is_joining &&
+            peer_regions_have_witness(task->service->regions, witness->region)) {
+            checks->survey.calls[checks->survey.n_calls++] =
+                group_state_call_new(task, witness->region, checks->config->name, GROUP_PATIENT_MS);
         }
     }
     return task_call_all(task, checks->survey.calls, checks->survey.n_calls, others_checked);

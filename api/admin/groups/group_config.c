@@ -4,6 +4,7 @@
 #include "api/admin/groups/group_names.h"
 #include "api/admin/groups/group_options.h"
 #include "api/admin/groups/group_scope.h"
+#include "api/admin/groups/group_witnesses.h"
 #include "api/admin_effects.h"
 #include "model/secret_id.h"
 #include "state/commands/groups/group_valid.h"
@@ -27,17 +28,24 @@ enum {
 #define NAMES_IN(X)                                                                                \
     IN_TEXT(X, keep_name, F_NONE, LIMIT_REGION_NAME)                                               \
     IN_TEXT(X, drop_name, F_NONE, LIMIT_REGION_NAME)
+#define WITNESS_IN(X) IN_TEXT(X, witness, F_NONE, LIMIT_REGION_NAME)
+#define WITNESSES_IN(X)                                                                            \
+    IN_TEXT(X, add_witness, F_NONE, LIMIT_REGION_NAME)                                             \
+    IN_TEXT(X, remove_witness, F_NONE, LIMIT_REGION_NAME)
 #define RESTARTS_IN(X)                                                                             \
     X(BOOL, trusts_restarts, "trusts_restarts", F_KEEPS_FALSE, 0, SHAPE_NO_MAX, NULL)
 #define CREATE_IN(X)                                                                               \
-    IN_GROUP(X, F_REQ) NEW_IN(X) SCOPE_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
+    IN_GROUP(X, F_REQ)                                                                             \
+    NEW_IN(X) SCOPE_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE) WITNESS_IN(X)
 #define UPDATE_IN(X)                                                                               \
     IN_GROUP(X, F_REQ)                                                                             \
     MEMBER_IN(X)                                                                                   \
     NAMES_IN(X)                                                                                    \
-    MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) RESTARTS_IN(X) IN_HOW(X, F_NONE) SCOPE_IN(X) WIDEN_IN(X)
+    MAPPINGS_IN(X)                                                                                 \
+    GROUP_OPTIONS_IN(X) RESTARTS_IN(X) IN_HOW(X, F_NONE) SCOPE_IN(X) WIDEN_IN(X) WITNESSES_IN(X)
 #define DELETE_IN(X) IN_GROUP(X, F_REQ) IN_FORCE(X)
-#define IN(X)        CREATE_IN(X) MEMBER_IN(X) NAMES_IN(X) RESTARTS_IN(X) WIDEN_IN(X) IN_FORCE(X)
+#define IN(X)                                                                                      \
+    CREATE_IN(X) MEMBER_IN(X) NAMES_IN(X) RESTARTS_IN(X) WIDEN_IN(X) WITNESSES_IN(X) IN_FORCE(X)
 DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(create, CREATE_IN)
 OP_IN_SUBSET(update, UPDATE_IN)
@@ -54,7 +62,7 @@ OP_IN_SUBSET(delete, DELETE_IN)
     OUT_MEMBER(X, BOOL, is_partial)                                                                \
     OUT_MEMBER(X, INT, obstacle_count)                                                             \
     OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
-    GROUP_OPTIONS_OUT(X) GROUP_NAMES_OUT(X) OUT_MEMBER(X, STRS, turned_off)
+    GROUP_OPTIONS_OUT(X) GROUP_NAMES_OUT(X) OUT_MEMBER(X, STRS, turned_off) GROUP_WITNESSES_OUT(X)
 #define DELETED_OUT(X) NAMED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
 #define OUT(X)         CHANGED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
 DECLARE_SHAPE_STRUCT(out, OUT)
@@ -107,13 +115,13 @@ static enum errc add_member(struct task *task, Redoubt__GroupConfig *config, con
     if (member == NULL) {
         return ERR_NO_MEMORY;
     }
-    if (!region_name_is_valid(region) || group_find_member(config, region) != NULL) {
+    if (!region_name_is_valid(region) || group_find_participant(config, region) != NULL) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "\"%s\" is not the name of a region, or is named twice. List the members "
                        "as in us-east-1,eu-west-1.",
                        region);
     }
-    if (config->n_members == LIMIT_GROUP_MEMBERS) {
+    if (group_count_participants(config) == LIMIT_GROUP_MEMBERS) {
         return err_set(task->err, ERR_LIMIT_EXCEEDED, "A failover group has at most %d members.",
                        LIMIT_GROUP_MEMBERS);
     }
@@ -138,7 +146,15 @@ static enum errc complete_config(struct task *task, Redoubt__GroupConfig *config
     enum errc code = group_mappings_merge(task, config, in->keys, in->functions);
 
     code = code == OK ? group_scope_set_keys(task, task->work, in->takes_keys, in->add_keys) : code;
-    return code == OK ? group_options_apply(&options, task->arena, config, task->err) : code;
+    code = code == OK ? group_options_apply(&options, task->arena, config, task->err) : code;
+    /* A group may keep its witness with --acks 1, which is the way out of a lost majority. */
+    if (code == OK && !config->acks_majority &&
+        (in->witness != NULL ? in->witness : in->add_witness)[0] != '\0') {
+        return err_set(
+            task->err, ERR_INVALID_PARAMETER,
+            "A witness needs --acks majority, because it only serves to form a majority.");
+    }
+    return code;
 }
 
 /* --- Waiting for a majority --- */
@@ -198,8 +214,9 @@ static bool widens(const struct in *in) {
  * some writes. */
 static bool changes_majority(const struct in *in, const Redoubt__GroupConfig *config) {
     return strcmp(in->acks, "majority") == 0 ||
-           (config->acks_majority && (in->remove_region[0] != '\0' || in->add_keys[0] != '\0' ||
-                                      in->takes_keys.present || widens(in)));
+           (config->acks_majority &&
+            (in->remove_region[0] != '\0' || in->remove_witness[0] != '\0' ||
+             in->add_keys[0] != '\0' || in->takes_keys.present || widens(in)));
 }
 
 static enum errc reply_changed(struct task *task) {
@@ -247,7 +264,8 @@ static enum errc commit_config(struct task *task) {
         .obstacles = {.present = true, .items = checks->obstacles.items, .n = checks->obstacles.n},
         GROUP_OPTIONS_OF(checks->config),
         GROUP_NAMES_OF(checks->config),
-        .turned_off = list_turned_off(task)};
+        .turned_off = list_turned_off(task),
+        .witnesses = group_witnesses_of(task, checks->config)};
     task->record.account = admin_text_or_null(checks->config->account);
     if (admin_how_has(((const struct in *)task->in)->how, "dry-run")) {
         task->record.is_skipped = true;
@@ -339,6 +357,8 @@ static enum errc create_group(struct task *task) {
         code = err_set(task->err, ERR_INVALID_PARAMETER,
                        "A failover group needs at least two regions, as in us-east-1,eu-west-1.");
     }
+    code =
+        code == OK && in->witness[0] != '\0' ? group_witness_add(task, config, in->witness) : code;
     if (code != OK) {
         return code;
     }
@@ -387,7 +407,10 @@ static enum errc remove_member(struct task *task, Redoubt__GroupConfig *config,
     size_t n = 0;
 
     if (group_find_member(config, region) == NULL) {
-        return err_set(task->err, ERR_INVALID_PARAMETER, "%s is not a member of the group %s.",
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       group_find_witness(config, region) != NULL
+                           ? "%s is a witness of the group %s. Remove it with --remove-witness."
+                           : "%s is not a member of the group %s.",
                        region, config->name);
     }
     if (strcmp(region, checks->primary) == 0) {
@@ -431,11 +454,11 @@ static enum errc check_new_options(struct task *task) {
     if (change->before->acks_majority || !group_options_are_used(config)) {
         return OK;
     }
-    for (size_t i = 0; i < config->n_members; i++) {
-        const Redoubt__GroupMember *member = config->members[i];
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        const Redoubt__GroupMember *member = group_participant(config, i);
         const struct member_state *state = group_survey_state(survey, member->region);
 
-        if (group_find_member(change->before, member->region) != NULL &&
+        if (group_find_participant(change->before, member->region) != NULL &&
             !has_level(primary, state, member->region)) {
             const char *obstacle = group_level_obstacle(task, member->region);
 
@@ -450,7 +473,8 @@ static enum errc check_new_options(struct task *task) {
         }
     }
     /* A restarted member recovers in a moment if all members answer. */
-    const size_t ready = answering >= change->before->n_members ? storing : recovered;
+    const size_t ready =
+        answering >= group_count_participants(change->before) ? storing : recovered;
     const size_t needed = group_majority(config) > 1 ? group_majority(config) : 2;
 
     if (config->acks_majority && ready < needed) {
@@ -461,6 +485,25 @@ static enum errc check_new_options(struct task *task) {
                        needed, config->name, ready, config->name);
     }
     return OK;
+}
+
+/* A region that is a member already is no error, so that the command can be repeated. */
+static enum errc change_members(struct task *task, Redoubt__GroupConfig *config) {
+    const struct in *in = task->in;
+    struct group_checks *checks = task->work;
+
+    if (in->add_region[0] != '\0' && group_find_member(config, in->add_region) == NULL) {
+        checks->newcomer = in->add_region;
+        return add_member(task, config, in->add_region);
+    }
+    if (in->add_witness[0] != '\0' && group_find_witness(config, in->add_witness) == NULL) {
+        checks->adds_witness = true;
+        return group_witness_add(task, config, in->add_witness);
+    }
+    if (in->remove_witness[0] != '\0') {
+        return group_witness_remove(task, config, in->remove_witness);
+    }
+    return in->remove_region[0] != '\0' ? remove_member(task, config, in->remove_region) : OK;
 }
 
 static enum errc update_surveyed(struct task *task) {
@@ -496,13 +539,7 @@ static enum errc update_surveyed(struct task *task) {
     if (config_is_of_identities(group->config)) {
         FIELD_SET(checks->config, is_customized, true);
     }
-    /* A region that is a member already is no error, so that the command can be repeated. */
-    if (in->add_region[0] != '\0' && group_find_member(group->config, in->add_region) == NULL) {
-        checks->newcomer = in->add_region;
-        code = add_member(task, checks->config, in->add_region);
-    } else if (in->remove_region[0] != '\0') {
-        code = remove_member(task, checks->config, in->remove_region);
-    }
+    code = change_members(task, checks->config);
     if (code == OK && in->trusts_restarts.present) {
         FIELD_SET(checks->config, trusts_restarts, in->trusts_restarts.value);
         code = task_require_level(task, LEVEL_OF_TRUSTED_RESTARTS, "--trust-restarts");
@@ -514,8 +551,9 @@ static enum errc update_surveyed(struct task *task) {
     if (code != OK) {
         return code;
     }
-    return checks->newcomer != NULL || checks->adopts ? group_checks_run(task, commit_config)
-                                                      : commit_config(task);
+    return checks->newcomer != NULL || checks->adopts || checks->adds_witness
+               ? group_checks_run(task, commit_config)
+               : commit_config(task);
 }
 
 static enum errc survey_then(struct task *task, unsigned timeout_ms, task_fn *then) {
@@ -538,7 +576,8 @@ static enum errc update_group(struct task *task) {
 static enum errc check_update(struct task *task) {
     const struct in *in = task->in;
     const struct group_options_in options = options_of(in);
-    const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0');
+    const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0') +
+                        (in->add_witness[0] != '\0') + (in->remove_witness[0] != '\0');
     const int names = (in->keep_name[0] != '\0') + (in->drop_name[0] != '\0');
     const bool changes_scope = widens(in) || in->takes_keys.present || in->add_keys[0] != '\0';
 
@@ -572,7 +611,8 @@ static enum errc check_update(struct task *task) {
 const struct op op_admin_update_failover_group = {
     ADMIN_OP(WRITE, "UpdateFailoverGroup", "POST /v1/groups/update", FOR_ADMINISTRATORS),
     .summary =
-        "Add or remove one member of a failover group, keep or drop the name of a former member, "
+        "Add or remove one member or witness of a failover group, keep or drop the name of a "
+        "former member, "
         "widen its prefix, add KMS keys to it, or change its options or its mappings of keys and "
         "functions",
     .in = &update_shape,

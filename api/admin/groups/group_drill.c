@@ -20,7 +20,8 @@ DECLARE_SHAPE_STRUCT(report, REPORT)
 OP_SHAPE(report, struct report, REPORT_FIELD, REPORT)
 
 #define MEMBER(X)                                                                                  \
-    OUT_MEMBER(X, STR, region) OUT_MEMBER(X, STR, state) OUT_LIST(X, checks, check_shape)
+    OUT_MEMBER(X, STR, region)                                                                     \
+    OUT_MEMBER(X, STR, state) OUT_LIST(X, checks, check_shape) OUT_MEMBER(X, BOOL, is_witness)
 DECLARE_SHAPE_STRUCT(member, MEMBER)
 #define MEMBER_FIELD(...) OP_FIELD(struct member, __VA_ARGS__)
 OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
@@ -136,8 +137,8 @@ static void check_majority(struct task *task, size_t candidate, struct shape_lis
     const char *primary = survey->newest->epoch->region;
     size_t sure = 0, unsure = 0;
 
-    for (size_t i = 0; i < config->n_members; i++) {
-        const Redoubt__GroupMember *voter = config->members[i];
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        const Redoubt__GroupMember *voter = group_participant(config, i);
         const char *reaches = work->reports[i].reaches;
 
         if (i == candidate) {
@@ -204,6 +205,30 @@ static struct report report_of(struct task *task, const char *region) {
                : (struct report){.reaches = NULL};
 }
 
+/* A witness runs no checks, because it may ask nothing of the others. Its survey says whom it
+ * reaches. */
+static struct report witness_report(struct task *task, const Redoubt__GroupMember *witness) {
+    const struct group_survey *survey = task->work;
+    const struct member_state *state = group_survey_state(survey, witness->region);
+    struct report report = {.reaches = NULL};
+
+    if (state->group == NULL ||
+        admin_list_new(task, &report.checks, &check_shape, DRILL_ROWS_MAX) != OK) {
+        return report;
+    }
+    report.reaches = state->reaches != NULL ? state->reaches : "";
+    if (counts_for_majority(survey, witness)) {
+        drill_add(&report.checks, "witness", DRILL_OK,
+                  "The witness has its sealed copy, and counts for a majority.");
+    } else {
+        drill_add(
+            &report.checks, "witness", DRILL_FAILED,
+            "The witness does not count for a majority: it is still copying or recovering, or "
+            "cannot store some of the secrets.");
+    }
+    return report;
+}
+
 static void explain_missing_report(struct task *task, const char *region,
                                    struct shape_list *checks) {
     const struct group_survey *survey = task->work;
@@ -245,8 +270,10 @@ static enum errc describe_member(struct task *task, size_t index, struct member 
     const struct work *work = task->work;
     const Redoubt__GroupConfig *config = work->drill.survey.newest->config;
     const struct report *report = &work->reports[index];
+    const bool is_witness = index >= config->n_members;
 
-    *ret = (struct member){.region = config->members[index]->region};
+    *ret = (struct member){.region = group_participant(config, index)->region,
+                           .is_witness = {.present = is_witness, .value = true}};
     const enum errc code = admin_list_new(task, &ret->checks, &check_shape, DRILL_ROWS_MAX);
     if (code != OK) {
         return code;
@@ -256,7 +283,7 @@ static enum errc describe_member(struct task *task, size_t index, struct member 
     } else {
         ret->checks.n = report->checks.n;
         memcpy(ret->checks.items, report->checks.items, ret->checks.n * sizeof(struct drill_check));
-        if (config->acks_majority) {
+        if (config->acks_majority && !is_witness) {
             check_majority(task, index, &ret->checks);
         }
     }
@@ -276,7 +303,11 @@ static enum errc members_answered(struct task *task) {
     for (size_t i = 0; i < group->config->n_members; i++) {
         work->reports[i] = report_of(task, group->config->members[i]->region);
     }
-    for (size_t i = 0; code == OK && i < group->config->n_members; i++) {
+    for (size_t i = 0; i < group->config->n_witnesses; i++) {
+        work->reports[group->config->n_members + i] =
+            witness_report(task, group->config->witnesses[i]);
+    }
+    for (size_t i = 0; code == OK && i < group_count_participants(group->config); i++) {
         struct member *member = (struct member *)out->members.items + out->members.n++;
 
         code = describe_member(task, i, member);

@@ -273,6 +273,10 @@ static const char *target_obstacle(struct task *task, const struct member_state 
     if (survey->newest->config->is_deleted) {
         return "The group has been deleted.";
     }
+    if (group_find_witness(survey->newest->config, in->region) != NULL) {
+        return arena_printf(task->arena, "%s is a witness, which cannot read the secrets.",
+                            in->region);
+    }
     if (group_find_member(survey->newest->config, in->region) == NULL) {
         return arena_printf(task->arena, "%s is not a member of the group.", in->region);
     }
@@ -475,7 +479,8 @@ static const char *find_complete_member(const struct group_survey *survey) {
         const struct member_state *state = &survey->states[i];
 
         if (state->group != NULL && state->group->has_copy && !state->group->is_leaving &&
-            state->log->failed == 0 && !group_is_recovering(state->group, state->log)) {
+            state->log->failed == 0 && !group_is_recovering(state->group, state->log) &&
+            group_find_witness(survey->newest->config, state->region) == NULL) {
             return state->region;
         }
     }
@@ -563,8 +568,8 @@ static enum errc begin_reply(struct task *task) {
     struct buf names;
 
     buf_init(&names, REGIONS_TEXT);
-    for (size_t i = 0; i < group->config->n_members; i++) {
-        char *region = group->config->members[i]->region;
+    for (size_t i = 0; i < group_count_participants(group->config); i++) {
+        char *region = group_participant(group->config, i)->region;
 
         if (!group_survey_state(&move->survey, region)->answers) {
             buf_printf(&names, "%s%s", names.len > 0 ? "," : "", region);

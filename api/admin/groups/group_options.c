@@ -56,6 +56,10 @@ static enum errc set_preferred(const char *given, struct arena *arena, Redoubt__
         return OK;
     }
     for (char *region = strsep(&text, ","); region != NULL; region = strsep(&text, ",")) {
+        if (group_find_witness(config, region) != NULL) {
+            return err_set(err, ERR_INVALID_PARAMETER, "%s is a witness, and is never the primary.",
+                           region);
+        }
         if (group_find_member(config, region) == NULL || is_preferred(config, region)) {
             return err_set(err, ERR_INVALID_PARAMETER,
                            "The preferred region \"%s\" is not a member of the group %s, or is "
@@ -79,14 +83,15 @@ static enum errc check_combination(const struct group_options_in *in,
                        "--reads linearizable needs --acks majority, because only a majority can "
                        "confirm that a value is current.");
     }
-    if (config->is_automatic && config->n_members < AUTOMATIC_MEMBERS_MIN) {
+    if (config->is_automatic && group_count_participants(config) < AUTOMATIC_MEMBERS_MIN) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "Automatic failover needs at least three members, and the group %s would "
                        "have two. One of two regions cannot tell a lost primary from a cut link. "
                        "%s",
                        config->name,
-                       in->automatic.present ? "Add a third region, or leave out --automatic."
-                                             : "Add another region first, or add --no-automatic.");
+                       in->automatic.present
+                           ? "Add a third region or a witness, or leave out --automatic."
+                           : "Add another region first, or add --no-automatic.");
     }
     return OK;
 }
@@ -111,4 +116,28 @@ enum errc group_options_apply(const struct group_options_in *in, struct arena *a
     config->has_reads_linearizable = config->reads_linearizable;
     code = code == OK ? set_preferred(in->preferred, arena, config, err) : code;
     return code == OK ? check_combination(in, config, err) : code;
+}
+
+bool group_options_repeat(struct arena *arena, Redoubt__GroupConfig wanted,
+                          const Redoubt__GroupConfig *stored) {
+    bool is_equal =
+        wanted.n_members == stored->n_members && wanted.n_witnesses == stored->n_witnesses;
+
+    for (size_t i = 0; is_equal && i < group_count_participants(&wanted); i++) {
+        is_equal = group_find_participant(stored, group_participant(&wanted, i)->region) != NULL;
+    }
+    if (!wanted.has_takes_keys) { /* the earlier run may have chosen the default */
+        wanted.has_takes_keys = wanted.takes_keys = stored->takes_keys;
+    }
+    wanted.has_owns_keys = wanted.owns_keys = wanted.owns_keys || stored->owns_keys;
+    wanted.members = stored->members;
+    wanted.witnesses = stored->witnesses;
+    wanted.version = stored->version;
+    wanted.created_ms = stored->created_ms;
+    wanted.has_trusts_restarts = stored->has_trusts_restarts;
+    wanted.trusts_restarts = stored->trusts_restarts;
+    const char *asked = is_equal ? op_pack(arena, &wanted.base) : NULL;
+    const char *present = op_pack(arena, &stored->base);
+
+    return asked != NULL && present != NULL && strcmp(asked, present) == 0;
 }

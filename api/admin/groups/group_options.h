@@ -42,4 +42,8 @@ bool group_options_are_used(const Redoubt__GroupConfig *config);
 MUSTCHECK enum errc group_options_apply(const struct group_options_in *in, struct arena *arena,
                                         Redoubt__GroupConfig *config, struct err *err);
 
+/* Returns true if the options that have given `wanted` have also created the group `stored`. */
+bool group_options_repeat(struct arena *arena, Redoubt__GroupConfig wanted,
+                          const Redoubt__GroupConfig *stored);
+
 #endif

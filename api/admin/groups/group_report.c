@@ -2,6 +2,7 @@
 #include "api/admin/groups/group_matches.h"
 #include "api/admin/groups/group_names.h"
 #include "api/admin/groups/group_options.h"
+#include "api/admin/groups/group_witnesses.h"
 #include "api/status/group_read.h"
 #include "state/commands/link_message.h"
 #include "storage/groups/group_quorum.h"
@@ -27,7 +28,8 @@ OP_SHAPE(pending, struct pending, PENDING_FIELD, PENDING)
     OUT_MEMBER(X, INT, behind)                                                                     \
     OUT_MEMBER(X, INT, lag_ms)                                                                     \
     OUT_MEMBER(X, INT, pending)                                                                    \
-    OUT_MEMBER(X, INT, failed) OUT_MEMBER(X, STR, refusal) OUT_LIST(X, names, pending_shape)
+    OUT_MEMBER(X, INT, failed)                                                                     \
+    OUT_MEMBER(X, STR, refusal) OUT_LIST(X, names, pending_shape) OUT_MEMBER(X, BOOL, is_witness)
 DECLARE_SHAPE_STRUCT(member, MEMBER)
 #define MEMBER_FIELD(...) OP_FIELD(struct member, __VA_ARGS__)
 OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
@@ -42,7 +44,8 @@ OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
     OUT_MEMBER(X, INT, epoch)                                                                      \
     OUT_MEMBER(X, STR, regions)                                                                    \
     GROUP_NAMES_OUT(X)                                                                             \
-    OUT_MEMBER(X, BOOL, is_leaving) GROUP_OPTIONS_OUT(X) OUT_MEMBER(X, BOOL, trusts_restarts)
+    OUT_MEMBER(X, BOOL, is_leaving)                                                                \
+    GROUP_OPTIONS_OUT(X) OUT_MEMBER(X, BOOL, trusts_restarts) GROUP_WITNESSES_OUT(X)
 #define MAJORITY(X)                                                                                \
     OUT_MEMBER(X, BOOL, has_majority)                                                              \
     OUT_MEMBER(X, INT, spare_members) OUT_MEMBER(X, BOOL, can_fail_over)
@@ -81,6 +84,7 @@ static struct part summary_of(struct task *task, const Redoubt__Group *group) {
                          .regions = task_keep_text(task, &regions),
                          .is_leaving = op_bool(group->is_leaving),
                          .trusts_restarts = op_bool(config->trusts_restarts),
+                         .witnesses = group_witnesses_of(task, config),
                          GROUP_NAMES_OF(config),
                          GROUP_OPTIONS_OF(config)};
 }
@@ -165,7 +169,8 @@ static const char *member_state_word(const struct member_state *state,
     if (primary == NULL) {
         return "no-primary";
     }
-    const Redoubt__GroupMember *member = group_find_member(primary->group->config, state->region);
+    const Redoubt__GroupMember *member =
+        group_find_participant(primary->group->config, state->region);
     if (!group->has_copy || member == NULL || member->is_joining) {
         return "joining";
     }
@@ -285,10 +290,11 @@ static enum errc describe_surveyed(struct task *task) {
         out->handover_failure = group_survey_handover_failure(survey);
     }
     enum errc code = admin_list_new(task, &out->members, &member_shape, LIMIT_GROUP_MEMBERS);
-    for (size_t i = 0; code == OK && i < config->n_members; i++) {
+    for (size_t i = 0; code == OK && i < group_count_participants(config); i++) {
         struct member *member = (struct member *)out->members.items + out->members.n++;
 
-        code = describe_member(task, config->members[i]->region, primary, member);
+        code = describe_member(task, group_participant(config, i)->region, primary, member);
+        member->is_witness.present = member->is_witness.value = i >= config->n_members;
         out->is_settled.value &=
             strcmp(member->state, "primary") == 0 || strcmp(member->state, "in-sync") == 0;
     }

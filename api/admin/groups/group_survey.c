@@ -1,8 +1,11 @@
 #include "api/admin/groups/group_survey.h"
 
+#include "api/admin/groups/group_witnesses.h"
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_valid.h"
 #include "storage/groups/group_quorum.h"
+
+#include <stdlib.h>
 
 enum {
     NAMES_MAX = 20,   /* the pending names that a member lists for `failover-group show` */
@@ -24,7 +27,8 @@ OP_IN_SUBSET(order, ORDER_IN)
     OUT_MEMBER(X, STR, group)                                                                      \
     OUT_MEMBER(X, STR, log)                                                                        \
     OUT_MEMBER(X, STR, own)                                                                        \
-    OUT_MEMBER(X, INT, now_ms) OUT_MEMBER(X, INT, level) OUT_MEMBER(X, STR, paused)
+    OUT_MEMBER(X, INT, now_ms)                                                                     \
+    OUT_MEMBER(X, INT, level) OUT_MEMBER(X, STR, paused) OUT_MEMBER(X, STR, reaches)
 OP_OUT(OUT)
 
 /* --- Calls between regions --- */
@@ -158,10 +162,12 @@ static const char *list_paused(struct task *task, const Redoubt__GroupConfig *co
     struct buf names;
 
     buf_init(&names, LIMIT_GROUP_MEMBERS * (LIMIT_REGION_NAME + 1) + 1);
-    for (size_t i = 0; i < config->n_members; i++) {
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        const char *region = group_participant(config, i)->region;
+
         if (!config_is_of_identities(config) &&
-            peer_regions_is_paused(task->service->regions, config->members[i]->region)) {
-            buf_printf(&names, "%s%s", names.len > 0 ? "," : "", config->members[i]->region);
+            peer_regions_is_paused(task->service->regions, region)) {
+            buf_printf(&names, "%s%s", names.len > 0 ? "," : "", region);
         }
     }
     return task_keep_text(task, &names);
@@ -212,6 +218,7 @@ static enum errc read_group_state(struct task *task) {
     out->now_ms = op_int(state.now_ms);
     out->level = op_int(state.level);
     out->paused = state.paused;
+    out->reaches = task->service->is_witness ? group_witness_reaches(task) : NULL;
     if (code == OK && state.group != NULL) {
         out->group = op_pack(task->arena, &state.group->base);
         out->log = op_pack(task->arena, &state.log->base);
@@ -260,8 +267,13 @@ static struct member_state state_of_call(struct task *task, const struct peer_ca
     state.own = op_unpack(task->arena, &redoubt__group_peer__descriptor, out.own);
     state.now_ms = out.now_ms.value;
     state.paused = out.paused;
+    state.reaches = out.reaches;
     state.level = (unsigned)out.level.value;
-    return state_is_readable(&state) ? state : (struct member_state){.region = call->region};
+    const bool is_witness = peer_regions_have_witness(task->service->regions, call->region);
+
+    return state_is_readable(&state) && (!is_witness || group_witness_state_open(task, &state))
+               ? state
+               : (struct member_state){.region = call->region};
 }
 
 /* Sets survey->newest. Regions that share no group can have different groups of one name. This
@@ -306,34 +318,57 @@ static bool is_to_be_asked(const struct task *task, const Redoubt__Group *group,
                            const char *region) {
     const struct group_survey *survey = task->work;
 
-    return service_shares_identities(task->service, region) &&
+    return (service_shares_identities(task->service, region) ||
+            peer_regions_have_witness(task->service->regions, region)) &&
            ((survey->awaited != NULL && strcmp(region, survey->awaited) == 0) ||
-            ((group == NULL || group_find_member(group->config, region) != NULL) &&
+            ((group == NULL || group_find_participant(group->config, region) != NULL) &&
              (survey->skipped == NULL || !admin_how_has(survey->skipped, region))));
 }
 
 static task_fn survey_done;
 
-/* Asks the members of `group`, or all trusted peers if it is NULL. */
+struct peer_call *group_state_call_new(struct task *task, const char *region, const char *name,
+                                       unsigned timeout_ms) {
+    return task_call_new(task, &(struct task_call){.region = region,
+                                                   .op = &op_admin_read_group_state,
+                                                   .in = &(struct in){.group = name},
+                                                   .timeout_ms = timeout_ms,
+                                                   .may_be_to_witness = true});
+}
+
+struct region_names {
+    char names[LIMIT_PEERS][LIMIT_REGION_NAME + 1];
+    size_t n;
+};
+
+static void note_region(void *arg, const struct peer_region *region) {
+    struct region_names *regions = arg;
+
+    if (peer_region_can_be_called(region) && regions->n < LIMIT_PEERS) {
+        memcpy(regions->names[regions->n++], region->name, sizeof(region->name));
+    }
+}
+
+static int compare_names(const void *a, const void *b) {
+    return strcmp(a, b);
+}
+
+/* Asks the members of `group`, or all trusted peers and witnesses if it is NULL. */
 static enum errc ask_members(struct task *task, const Redoubt__Group *group) {
     struct group_survey *survey = task->work;
-    char after[LIMIT_REGION_NAME + 1] = "", peer[LIMIT_REGION_NAME + 1];
+    struct region_names regions = {.n = 0};
 
+    peer_regions_each(task->service->regions, note_region, &regions);
+    qsort(regions.names, regions.n, sizeof(regions.names[0]), compare_names);
     survey->n_calls = 0;
-    for (peer_regions_next(task->service->regions, after, peer);
-         peer[0] != '\0' && survey->n_calls < LIMIT_PEERS;
-         peer_regions_next(task->service->regions, after, peer)) {
+    for (size_t i = 0; i < regions.n; i++) {
+        const char *peer = regions.names[i];
         const bool is_awaited = survey->awaited != NULL && strcmp(peer, survey->awaited) == 0;
-        const struct task_call spec = {.region = peer,
-                                       .op = &op_admin_read_group_state,
-                                       .in = &(struct in){.group = survey->name},
-                                       .timeout_ms =
-                                           is_awaited ? GROUP_PATIENT_MS : survey->timeout_ms};
 
         if (is_to_be_asked(task, group, peer)) {
-            survey->calls[survey->n_calls++] = task_call_new(task, &spec);
+            survey->calls[survey->n_calls++] = group_state_call_new(
+                task, peer, survey->name, is_awaited ? GROUP_PATIENT_MS : survey->timeout_ms);
         }
-        memcpy(after, peer, sizeof(after));
     }
     return task_call_all(task, survey->calls, survey->n_calls, survey_done);
 }
@@ -349,8 +384,8 @@ static enum errc survey_done(struct task *task) {
     code = code == OK ? op_done(task->context) : code;
     code = code == OK ? choose_newest(task) : code;
     /* This region may not know of a new member yet. That member must not be taken for lost. */
-    for (size_t i = 0; code == OK && i < survey->newest->config->n_members; i++) {
-        const char *region = survey->newest->config->members[i]->region;
+    for (size_t i = 0; code == OK && i < group_count_participants(survey->newest->config); i++) {
+        const char *region = group_participant(survey->newest->config, i)->region;
 
         if (is_to_be_asked(task, survey->newest, region) &&
             group_survey_state(survey, region)->region[0] == '\0') {
@@ -370,6 +405,12 @@ enum errc group_survey_run(struct task *task, task_fn *then) {
             task->err, ERR_INVALID_PARAMETER,
             "The built-in group " IDENTITY_GROUP
             " can only be shown and updated. To move it: redoubt region move-home REGION");
+    }
+    if (task->service->is_witness) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s is a witness, and may not ask the other members. Run this command in a "
+                       "full member.",
+                       task->service->region);
     }
     survey->then = then;
     return code == OK ? ask_members(task, groups_find_name(groups, survey->name)) : code;
@@ -428,10 +469,11 @@ struct group_votes group_survey_votes(const struct group_survey *survey,
     const Redoubt__GroupConfig *config = survey->newest->config;
     struct group_votes votes = {.voters = group_count_voters(config)};
 
-    for (size_t i = 0; i < config->n_members; i++) {
-        const struct member_state *state = group_survey_state(survey, config->members[i]->region);
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        const Redoubt__GroupMember *member = group_participant(config, i);
+        const struct member_state *state = group_survey_state(survey, member->region);
 
-        if (!config->members[i]->is_joining && state->group != NULL && state->group->has_copy &&
+        if (!member->is_joining && state->group != NULL && state->group->has_copy &&
             !state->group->is_leaving &&
             (primary == NULL || !group_survey_is_cut_off(primary, state->region))) {
             group_votes_add(&votes,

@@ -28,6 +28,7 @@ struct member_state {
     /* Lists the members to which this member has paused replication, separated by commas. It may be
      * NULL. */
     const char *paused;
+    const char *reaches; /* only a witness lists the members that answer its probes; may be NULL */
 };
 
 /* This struct must be the first member of task->work. */
@@ -53,6 +54,9 @@ struct group_survey {
 /* Asks the members in parallel, or all trusted peers if this region is not a member. The task fails
  * if no region that answers has the group. */
 MUSTCHECK enum errc group_survey_run(struct task *task, task_fn *then);
+/* Returns a call that asks one region for its records of the group `name`. See task_call_new. */
+struct peer_call *group_state_call_new(struct task *task, const char *region, const char *name,
+                                       unsigned timeout_ms);
 /* Never returns NULL. A region that was not asked appears as one that does not answer. */
 const struct member_state *group_survey_state(const struct group_survey *survey,
                                               const char *region);

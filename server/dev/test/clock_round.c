@@ -143,7 +143,7 @@ static enum errc await_progress(struct control_call *call) {
 static enum errc end_cycle(struct control_call *call) {
     struct clock_round *round = call->work;
 
-    for (size_t i = 0; i < call->dev->n_regions; i++) {
+    for (size_t i = 0; i < call->dev->n_serving; i++) {
         if (!round->regions[i].is_done && round->regions[i].skipped == NULL) {
             return dev_now_ms() < round->deadline_ms ? control_pause(call, WATCH_MS, await_progress)
                                                      : time_out(call, round->pending);
@@ -158,7 +158,7 @@ static enum errc end_cycle(struct control_call *call) {
 static enum errc ask_next_region(struct control_call *call) {
     struct clock_round *round = call->work;
 
-    for (; round->at < call->dev->n_regions; round->at++) {
+    for (; round->at < call->dev->n_serving; round->at++) {
         struct round_region *region = &round->regions[round->at];
         if (!region->is_done) {
             region->skipped = reason_to_skip(call->dev, round->at);
@@ -181,7 +181,7 @@ enum errc clock_round_run(struct control_call *call, control_step_fn *then) {
     round->number = ++last_number;
     round->next_due_ms = INT64_MAX;
     round->has_changed_keys = false;
-    for (size_t i = 0; i < call->dev->n_regions; i++) {
+    for (size_t i = 0; i < call->dev->n_serving; i++) {
         round->regions[i].is_done = false;
     }
     return control_pause(call, 0, begin_cycle);
@@ -194,7 +194,7 @@ void clock_round_report(const struct control_call *call) {
     for (size_t i = 0; i < CLOCK_COUNTS; i++) {
         member_set(call->answer, count_names[i], json_integer(round->counts[i]));
     }
-    for (size_t i = 0; i < call->dev->n_regions; i++) {
+    for (size_t i = 0; i < call->dev->n_serving; i++) {
         member_set_text(skipped, call->dev->regions[i].name, round->regions[i].skipped);
     }
     member_set(call->answer, "skipped", skipped);

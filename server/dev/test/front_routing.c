@@ -20,9 +20,9 @@ enum errc routing_init(struct routing *routing, const struct dev *dev, struct er
         return err_set(err, code, "cannot find the address of %s: %s", dev->loopback, why.message);
     }
     *routing = (struct routing){
-        .n_regions = dev->n_regions, .n_nodes = dev->n_nodes, .address = loopback.addresses[0]};
+        .n_regions = dev->n_serving, .n_nodes = dev->n_nodes, .address = loopback.addresses[0]};
     CHECK(pthread_mutex_init(&routing->lock, NULL) == 0);
-    for (size_t i = 0; i < dev->n_regions; i++) {
+    for (size_t i = 0; i < dev->n_serving; i++) {
         memcpy(routing->regions[i], dev->regions[i].name, sizeof(routing->regions[i]));
     }
     routing_update(routing, dev);

@@ -25,13 +25,15 @@ struct loading {
 enum errc seed_open(struct dev *dev, struct err *err) {
     const char *path = dev->options->seed;
     const char *regions[DEV_REGIONS_MAX];
-    const struct seed_target target = {
-        .account = dev->account, .regions = regions, .n_regions = dev->n_regions};
+    const struct seed_target target = {.account = dev->account,
+                                       .regions = regions,
+                                       .n_regions = dev->n_serving,
+                                       .witness = dev->options->witness};
 
     if (path == NULL) {
         return OK;
     }
-    for (size_t i = 0; i < dev->n_regions; i++) {
+    for (size_t i = 0; i < dev->n_serving; i++) {
         regions[i] = dev->regions[i].name;
     }
     dev->seed = calloc(1, sizeof(*dev->seed));

@@ -8,9 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { REGIONS, PREFIX, ACKS, AUTOMATIC, PREFER, READS, MAP_KEY, MAP_FUNCTION, KEYS };
-static const char *const keys[KEYS + 1] = {"regions", "prefix", "acks",    "automatic",
-                                           "prefer",  "reads",  "map_key", "map_function"};
+enum { REGIONS, PREFIX, ACKS, AUTOMATIC, PREFER, READS, MAP_KEY, MAP_FUNCTION, WITNESS, KEYS };
+static const char *const keys[KEYS + 1] = {"regions",   "prefix",       "acks",
+                                           "automatic", "prefer",       "reads",
+                                           "map_key",   "map_function", "witness"};
 
 /* Takes `value`. */
 static bool put(struct seed_reader *reader, json_t *request, const char *member, json_t *value) {
@@ -57,6 +58,20 @@ static bool read_members(struct seed_reader *reader, const struct raw_json *entr
     return given[PREFER].text == NULL ||
            (seed_regions(reader, &given[PREFER], "prefer", regions, &n) &&
             put_regions(reader, request, "preferred", regions, n));
+}
+
+static bool read_witness(struct seed_reader *reader, const struct raw_json *given,
+                         json_t *request) {
+    const char *name = NULL;
+
+    if (!seed_text(reader, given, "witness", &name)) {
+        return false;
+    }
+    if (name != NULL &&
+        (reader->target->witness == NULL || strcmp(name, reader->target->witness) != 0)) {
+        return seed_fail(reader, given, "witness must be the region that --witness names");
+    }
+    return name == NULL || put(reader, request, "witness", json_string(name));
 }
 
 static bool read_choice(struct seed_reader *reader, const struct raw_json *given, int key,
@@ -175,7 +190,8 @@ static bool read_group(struct seed_reader *reader, const struct raw_json *key,
                         "prefix", group->prefix);
     reader->n_groups++;
     return read_members(reader, key, given, group, request) &&
-           read_options(reader, given, request) && read_mappings(reader, given, MAP_KEY, request) &&
+           read_witness(reader, &given[WITNESS], request) && read_options(reader, given, request) &&
+           read_mappings(reader, given, MAP_KEY, request) &&
            read_mappings(reader, given, MAP_FUNCTION, request) &&
            seed_add_call(reader, SEED_GROUP, group->primary, json_incref(request),
                          json_integer((json_int_t)seed_line(reader, key)));

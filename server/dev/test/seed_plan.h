@@ -22,6 +22,7 @@ struct seed_target {
     const char *account;
     const char *const *regions; /* the first one is the default */
     size_t n_regions;
+    const char *witness; /* may be NULL */
 };
 
 enum seed_call_kind {

@@ -74,10 +74,10 @@ void traffic_reset(void) {
 }
 
 static void list_regions(const struct dev *dev, const char *names[DEV_REGIONS_MAX + 1]) {
-    for (size_t i = 0; i < dev->n_regions; i++) {
+    for (size_t i = 0; i < dev->n_serving; i++) {
         names[i] = dev->regions[i].name;
     }
-    names[dev->n_regions] = NULL;
+    names[dev->n_serving] = NULL;
 }
 
 enum errc traffic_check_rule(const struct dev *dev, json_t *body, struct err *err) {

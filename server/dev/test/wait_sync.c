@@ -114,7 +114,8 @@ static bool lacks_identities(const struct control_call *call, size_t region) {
     const struct report *own = &sync->reports[region];
     bool ignores_any = false;
 
-    if (sync->is_about_rotations || sync->scope.secret[0] != '\0' || !is_receiver(call, region)) {
+    if (sync->is_about_rotations || sync->scope.secret[0] != '\0' || !is_receiver(call, region) ||
+        dev->regions[region].is_witness) {
         return false;
     }
     for (size_t i = 0; i < dev->n_regions; i++) {

@@ -128,7 +128,7 @@ void group_raise_log(struct group_work *work) {
  * still joining need not ask the other members for its promises, but see resume_recovery. */
 void group_end_recovery(struct group_work *work, const Redoubt__GroupPage *page) {
     const Redoubt__GroupMember *self =
-        group_find_member(work->group->config, work->context->region);
+        group_find_participant(work->group->config, work->context->region);
     Redoubt__GroupLog *log = work->log;
 
     if (page->has_life && page->life == log->life && log->pending == 0 &&
@@ -192,6 +192,17 @@ static uint64_t common_stamp(const Redoubt__GroupLog *log, Redoubt__GroupBranch 
         }
     }
     return 0;
+}
+
+/* A full history has dropped epochs, so an epoch that it does not list may still belong to it. */
+bool group_history_has_row(const Redoubt__GroupLog *log, const Redoubt__GroupEpoch *epoch,
+                           uint64_t stamp) {
+    for (size_t i = 0; i < log->n_history; i++) {
+        if (group_epoch_compare(log->history[i]->epoch, epoch) == 0) {
+            return stamp <= lowest_fork(log->history, i + 1, log->n_history);
+        }
+    }
+    return log->n_history == LIMIT_GROUP_HISTORY;
 }
 
 static bool is_followed(const Redoubt__GroupLog *log, const Redoubt__GroupEpoch *epoch) {
@@ -458,7 +469,7 @@ void group_prolong_pull(struct group_work *work, const char *region) {
 
 static bool candidate_awaits(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                              const Redoubt__GroupPeer *peer, int64_t now_ms) {
-    if (peer->is_pulled || group_find_member(group->config, peer->region) == NULL ||
+    if (peer->is_pulled || group_find_participant(group->config, peer->region) == NULL ||
         (peer->has_answered && (peer->has_left || peer->refusal != NULL))) {
         return false;
     }
@@ -485,7 +496,8 @@ static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupL
     for (size_t i = 0; i < log->n_peers; i++) {
         const Redoubt__GroupPeer *peer = log->peers[i];
         pulled += peer->is_pulled && group_has_voter(group->config, peer->region) ? 1 : 0;
-        lacks_joining |= !peer->is_pulled && group_find_member(group->config, peer->region) != NULL;
+        lacks_joining |=
+            !peer->is_pulled && group_find_participant(group->config, peer->region) != NULL;
         votes += peer->is_pulled && group_peer_counts(group, peer) ? 1 : 0;
     }
     const bool has_all = pulled == group_count_voters(group->config) &&

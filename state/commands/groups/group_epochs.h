@@ -49,6 +49,9 @@ void group_leave(struct group_work *work);
 void group_delete(struct group_work *work);
 
 /* The remaining functions only read, and any thread may call them. */
+/* Returns false if the row that `epoch` had at `stamp` is from a lost history. */
+bool group_history_has_row(const Redoubt__GroupLog *log, const Redoubt__GroupEpoch *epoch,
+                           uint64_t stamp);
 /* Returns true if a takeover by this region must keep every acknowledged write. */
 bool group_needs_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *log);
 bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,

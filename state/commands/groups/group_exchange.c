@@ -78,7 +78,7 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
         group_epoch_set(&work->log->declined, report->declined);
     }
     if (group->config->is_deleted ||
-        group_find_member(group->config, work->context->region) == NULL) {
+        group_find_participant(group->config, work->context->region) == NULL) {
         group_leave(work);
     }
 }
@@ -161,7 +161,7 @@ static const char *join_refusal(const struct group_work *work, const Redoubt__Gr
     const Redoubt__GroupConfig *config = report->config;
 
     if (config == NULL || config->is_deleted || sender->refusal != NULL || sender->has_left ||
-        group_find_member(config, work->context->region) == NULL ||
+        group_find_participant(config, work->context->region) == NULL ||
         !(may_invite(work, sender) || is_return(work, config))) {
         return "The region does not know the group.";
     }
@@ -177,9 +177,9 @@ static const char *join_refusal(const struct group_work *work, const Redoubt__Gr
 static bool stays_out(const Redoubt__Group *left, const char *region,
                       const Redoubt__GroupReport *report) {
     const Redoubt__GroupMember *member =
-        report->config != NULL ? group_find_member(report->config, region) : NULL;
+        report->config != NULL ? group_find_participant(report->config, region) : NULL;
     const bool has_left_alone =
-        !left->config->is_deleted && group_find_member(left->config, region) != NULL;
+        !left->config->is_deleted && group_find_participant(left->config, region) != NULL;
     const bool is_added_again =
         member != NULL && member->is_joining && report->config->version != left->config->version;
 
@@ -438,7 +438,7 @@ static void make_voter(struct group_work *work, Redoubt__GroupMember *member) {
 static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
                         const Redoubt__GroupAnswered *answered) {
     const Redoubt__GroupConfig *config = work->group->config;
-    Redoubt__GroupMember *member = group_find_member(config, peer->region);
+    Redoubt__GroupMember *member = group_find_participant(config, peer->region);
 
     if (answered->report->self->refusal == NULL && !answered->report->self->has_left) {
         group_hear_seen(work, answered->report->seen);
@@ -459,7 +459,7 @@ static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
     group_receipt_put(work, peer);
     /* This region may have taken over while it was still listed as joining. */
     if (work->context->level >= LEVEL_OF_MAJORITIES) {
-        make_voter(work, group_find_member(config, work->context->region));
+        make_voter(work, group_find_participant(config, work->context->region));
     }
     group_fence(work, peer, answered->is_rotating);
 }

@@ -5,6 +5,7 @@
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_key_items.h"
 #include "state/commands/groups/group_replicas.h"
+#include "state/commands/groups/group_sealed.h"
 #include "state/commands/groups/group_valid.h"
 #include "state/commands/identities/identity_transfer.h"
 #include "state/commands/lives.h"
@@ -327,6 +328,16 @@ static Redoubt__Verdict take_key_item(const struct arrival *arrival) {
     return verdict;
 }
 
+static Redoubt__Verdict take_sealed(const struct arrival *arrival) {
+    const Redoubt__Verdict verdict =
+        group_sealed_apply(arrival->work, arrival->sender, arrival->item, is_suspect(arrival));
+
+    if (verdict == REDOUBT__VERDICT__VERDICT_APPLIED && arrival->item->generation != 0) {
+        log_item(arrival, true);
+    }
+    return verdict;
+}
+
 /* Returns true if a pulled state has a higher ballot than the candidate's own state, whose row has
  * the stamp `own`. */
 static bool outranks_local(const struct arrival *arrival, uint64_t own) {
@@ -362,6 +373,7 @@ static bool group_apply_item(const struct arrival *arrival) {
     }
     if (own == 0 || stamp > own || needs_ballots) {
         verdict = item->has_verdict                                   ? item->verdict
+                  : config_is_sealed(work->group->config)             ? take_sealed(arrival)
                   : work_is_of_identities(work)                       ? take_identities(arrival)
                   : name_is_of_key_item(item->name)                   ? take_key_item(arrival)
                   : item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT ? group_upsert(arrival)
@@ -386,9 +398,27 @@ static bool item_fits(const struct group_work *work, const Redoubt__InboundItem 
                       bool is_from_primary) {
     const char *account = work->group->config->account;
 
+    if (config_is_sealed(work->group->config)) {
+        return text_is_within(item->name, 1, LIMIT_GROUP_ITEM_NAME) && item->ballot == NULL;
+    }
     return text_is_within(item->name, 1, LIMIT_NAME) && texts_are_equal(item->account, account) &&
            groups_find_item(work->groups, account, item->name) == work->group &&
            (item->ballot == NULL || (!is_from_primary && group_ballot_is_valid(item->ballot)));
+}
+
+/* A witness could present a state from a lost history as a row of the present one. Such an item
+ * becomes a suspect state, with the ballot from its seal. The result borrows `ballot`. */
+static Redoubt__InboundItem prove_row(const struct group_work *work, Redoubt__InboundItem item,
+                                      Redoubt__GroupBallot *ballot) {
+    if (item.origin != NULL && (item.ballot != NULL || !group_epoch_is_valid(item.origin) ||
+                                !group_history_has_row(work->log, item.origin, item.generation))) {
+        redoubt__group_ballot__init(ballot);
+        ballot->epoch = item.origin;
+        FIELD_SET(ballot, stamp, item.generation);
+        item.ballot = ballot;
+        item.force = true;
+    }
+    return item;
 }
 
 /* A failed item may be the only surviving copy of an acknowledged write. A primary that goes on
@@ -407,11 +437,14 @@ static bool apply_items(struct group_work *work, Redoubt__InboundItem *const *it
     bool are_all_applied = true;
 
     for (size_t i = 0; i < n; i++) {
-        const char *name = items[i]->name;
-        if (!group_keys_attach(work, items[i])) {
+        Redoubt__GroupBallot ballot;
+        const Redoubt__InboundItem item = prove_row(work, *items[i], &ballot);
+        const char *name = item.name;
+
+        if (!group_keys_attach(work, &item)) {
             return false;
         }
-        if (!item_fits(work, items[i], is_from_primary)) {
+        if (!item_fits(work, &item, is_from_primary)) {
             continue;
         }
         /* A candidate cannot ask for a single name later, so it must not skip an item. */
@@ -421,7 +454,7 @@ static bool apply_items(struct group_work *work, Redoubt__InboundItem *const *it
         AUTO(arrival_fini)
         struct arrival arrival = {.work = work,
                                   .account = account,
-                                  .item = items[i],
+                                  .item = &item,
                                   .place = i,
                                   .local = state_secret(work->txn, account, name),
                                   .pending = group_pending_get(work, name),

@@ -39,10 +39,10 @@ static bool match_voters(Redoubt__GroupReceipts *receipts, const Redoubt__GroupC
     bool has_changed = n != receipts->n_items;
 
     receipts->n_items = n;
-    for (size_t i = 0; i < config->n_members; i++) {
-        const char *region = config->members[i]->region;
-        if (!config->members[i]->is_joining && strcmp(region, receipts->epoch->region) != 0 &&
-            receipt_of(receipts, region) == NULL) {
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        const char *region = group_participant(config, i)->region;
+        if (!group_participant(config, i)->is_joining &&
+            strcmp(region, receipts->epoch->region) != 0 && receipt_of(receipts, region) == NULL) {
             Redoubt__GroupReceipt *receipt = message_new(&redoubt__group_receipt__descriptor);
             text_set(&receipt->region, region);
             receipts->items = must_realloc(receipts->items, receipts->n_items + 1,

@@ -38,11 +38,11 @@ static bool refuses_options(const Redoubt__GroupConfig *config, Redoubt__Result 
     if ((config->is_automatic || config->reads_linearizable) && !config->acks_majority) {
         refuse(result, ERR_INVALID_PARAMETER, "%s needs --acks majority.",
                config->is_automatic ? "--automatic" : "--reads linearizable");
-    } else if (config->is_automatic && config->n_members < 3) {
+    } else if (config->is_automatic && group_count_participants(config) < 3) {
         refuse(result, ERR_INVALID_PARAMETER,
                "Automatic failover needs at least three members, and %s would have %zu. Add a "
                "member, or use --no-automatic.",
-               config->name, config->n_members);
+               config->name, group_count_participants(config));
     } else if (config->acks_majority && config->n_members < 2) {
         refuse(result, ERR_INVALID_PARAMETER,
                "--acks majority needs at least two members, and %s would have one. Add a member, "
@@ -101,8 +101,8 @@ static void group_create(struct group_work *work, const Redoubt__GroupOrder *ord
 
     FIELD_SET(config, version, 1);
     FIELD_SET(config, created_ms, order->now_ms);
-    for (size_t i = 0; i < config->n_members; i++) {
-        FIELD_SET(config->members[i], is_joining, i > 0);
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        FIELD_SET(group_participant(config, i), is_joining, i > 0);
     }
     FIELD_SET(work->group, has_copy, true);
     group_take_over(work);
@@ -116,6 +116,9 @@ static size_t count_missing(const Redoubt__GroupConfig *config, const Redoubt__G
 
     for (size_t i = 0; i < config->n_members; i++) {
         n += group_find_member(other, config->members[i]->region) == NULL ? 1 : 0;
+    }
+    for (size_t i = 0; i < config->n_witnesses; i++) {
+        n += group_find_witness(other, config->witnesses[i]->region) == NULL ? 1 : 0;
     }
     return n;
 }
@@ -141,10 +144,11 @@ static void set_former_members(Redoubt__GroupConfig *next, const Redoubt__GroupC
 
 static const char *removed_voter(const Redoubt__GroupConfig *config,
                                  const Redoubt__GroupConfig *wanted) {
-    for (size_t i = 0; i < config->n_members; i++) {
-        if (!config->members[i]->is_joining &&
-            group_find_member(wanted, config->members[i]->region) == NULL) {
-            return config->members[i]->region;
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        const Redoubt__GroupMember *member = group_participant(config, i);
+
+        if (!member->is_joining && group_find_participant(wanted, member->region) == NULL) {
+            return member->region;
         }
     }
     return NULL;
@@ -157,10 +161,10 @@ static void change_config(struct group_work *work, const Redoubt__GroupConfig *w
 
     FIELD_SET(next, version, config->version + 1);
     FIELD_SET(next, created_ms, config->created_ms);
-    for (size_t i = 0; i < next->n_members; i++) {
-        const Redoubt__GroupMember *member = group_find_member(config, next->members[i]->region);
+    for (size_t i = 0; i < group_count_participants(next); i++) {
+        Redoubt__GroupMember *member = group_participant(next, i);
 
-        FIELD_SET(next->members[i], is_joining, member == NULL || member->is_joining);
+        FIELD_SET(member, is_joining, !group_has_voter(config, member->region));
     }
     set_former_members(next, config);
     removed = removed != NULL ? removed : config->removing;
@@ -305,6 +309,7 @@ static void leave_alone(struct group_work *work, Redoubt__Result *result) {
 
 static bool order_is_valid(const struct apply_context *context, const Redoubt__GroupOrder *order) {
     bool has_config = group_config_is_valid(order->config) && !order->config->is_deleted &&
+                      !config_is_sealed(order->config) &&
                       order->n_keys <= (order->config->owns_keys ? LIMIT_GROUP_NEW_KEYS : 0);
 
     for (size_t i = 0; has_config && i < order->n_keys; i++) {
@@ -347,6 +352,10 @@ void group_order_apply(struct txn *txn, const struct apply_context *context,
         }
     } else if (work.group == NULL || work.group->is_leaving) {
         refuse(result, ERR_RESOURCE_NOT_FOUND, "%s is not a member of this failover group.",
+               context->region);
+    } else if (config_is_sealed(work.group->config) &&
+               command->kind != REDOUBT__GROUP_ORDER_KIND__GROUP_LEAVE) {
+        refuse(result, ERR_INVALID_REQUEST, "%s is a witness, so it cannot become the primary.",
                context->region);
     } else if (command->kind == REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER) {
         group_failover(&work, command, result);

@@ -45,7 +45,7 @@ void group_return(struct group_work *work) {
     FIELD_SET(work->group, is_returning, true);
     group_raise_log(work);
     group_restart(work, true);
-    if (work_is_of_identities(work)) {
+    if (work_is_of_identities(work) && !config_is_sealed(work->group->config)) {
         identity_losses_note_incarnation(work->txn, work->context);
     }
 }
@@ -81,7 +81,8 @@ void group_yield(struct group_work *work, const Redoubt__GroupPeer *peer) {
     if (work->context->level >= LEVEL_OF_TRUSTED_RESTARTS && log->heir == NULL &&
         log->cause == REDOUBT__GROUP_CAUSE__GROUP_CAUSE_RESTART &&
         group_is_sought_by(work->group, work->context->region) &&
-        group_peer_is_voter(work->group, peer) && peer->failed == 0) {
+        group_peer_is_voter(work->group, peer) && peer->failed == 0 &&
+        group_find_member(work->group->config, peer->region) != NULL) {
         text_set(&log->heir, peer->region);
     }
 }

@@ -2,6 +2,7 @@
 
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_step.h"
+#include "state/commands/identities/identity_chain.h"
 #include "storage/groups/group_quorum.h"
 
 #include <string.h>
@@ -28,7 +29,7 @@ static void add_others(struct group_report *report, const Redoubt__Group *group,
     for (size_t i = 0; i < log->n_peers; i++) {
         const Redoubt__GroupPeer *peer = log->peers[i];
         if (strcmp(peer->region, to) != 0 &&
-            group_find_member(group->config, peer->region) != NULL) {
+            group_find_participant(group->config, peer->region) != NULL) {
             Redoubt__GroupPeer *other = &report->others[message->n_others];
             *other = *peer;
             other->n_names = 0;
@@ -38,12 +39,12 @@ static void add_others(struct group_report *report, const Redoubt__Group *group,
     }
 }
 
-static void describe_identities(Redoubt__GroupPeer *self, const Redoubt__IdentityLog *log,
+static void describe_identities(Redoubt__GroupPeer *self, const Redoubt__GroupLog *log,
                                 const Redoubt__GroupPeer *to) {
-    const Redoubt__IdentityMark *mark = identity_mark_at(log, UINT64_MAX);
-    const Redoubt__IdentityTransfer *transfer = log->transfer;
+    const Redoubt__IdentityMark *mark = identity_mark_at(log->identities, UINT64_MAX);
+    const Redoubt__IdentityTransfer *transfer = log->identities->transfer;
 
-    FIELD_SET(self, marked, mark != NULL ? mark->stamp : 0);
+    FIELD_SET(self, marked, mark != NULL && !identity_chain_is_closed(log) ? mark->stamp : 0);
     if (transfer != NULL && to != NULL && strcmp(transfer->sender, to->region) == 0 &&
         transfer->life == to->life) {
         self->staged = transfer->place;
@@ -79,7 +80,7 @@ void group_report_init(struct group_report *report, const Redoubt__Group *group,
         self->suspects_cursor = peer != NULL ? peer->suspects_received : NULL;
     }
     if (log->identities != NULL) {
-        describe_identities(self, log->identities, peer);
+        describe_identities(self, log, peer);
     }
     if (group->config->is_widened) {
         FIELD_SET(self, prefix_length, (uint32_t)strlen(group->config->prefix));

@@ -7,6 +7,7 @@
 #include "state/commands/groups/group_key_items.h"
 #include "state/commands/groups/group_majority.h"
 #include "state/commands/groups/group_recovery.h"
+#include "state/commands/groups/group_sealed.h"
 #include "state/commands/groups/group_takeovers.h"
 #include "state/commands/groups/group_valid.h"
 #include "state/commands/identities/identity_group.h"
@@ -150,6 +151,8 @@ static void group_settle(struct group_work *work) {
             keep_suspect(work, pending->name);
         } else if (work->group->is_settling) {
             settle_survey(work, pending->name, i);
+        } else {
+            group_sealed_delete(work, pending->name);
         }
         group_pending_end(work, pending);
     }
@@ -246,6 +249,7 @@ static void retire(struct group_work *work) {
     cut_log(work, work->log->erased, &chunk);
     for (size_t i = 0; i < chunk.n; i++) {
         group_key_item_release(work, chunk.rows[i].name);
+        group_sealed_delete(work, chunk.rows[i].name);
     }
     if (chunk.n > 0) {
         FIELD_SET(work->log, erased, chunk.rows[chunk.n - 1].stamp);
@@ -257,7 +261,7 @@ static void retire(struct group_work *work) {
 }
 
 static bool is_forgotten(const struct group_work *work, const Redoubt__GroupPeer *peer) {
-    return group_find_member(work->group->config, peer->region) == NULL &&
+    return group_find_participant(work->group->config, peer->region) == NULL &&
            !texts_are_equal(work->group->config->removing, peer->region) &&
            (!group_is_led_by(work->group, work->context->region) || peer->has_left ||
             peer->refusal != NULL || peer->heard_ms == 0 ||

@@ -43,16 +43,20 @@ static bool mappings_are_valid(Redoubt__GroupMapping *const *mappings, size_t n)
 }
 
 static bool scope_is_valid(const Redoubt__GroupConfig *config) {
-    return config_is_of_identities(config)
-               ? texts_are_equal(config->name, IDENTITY_GROUP) &&
-                     texts_are_equal(config->account, "") && texts_are_equal(config->prefix, "")
-               : group_name_is_valid(config->name) && account_is_valid(config->account);
+    const bool has_no_secrets =
+        texts_are_equal(config->account, "") && texts_are_equal(config->prefix, "");
+
+    if (config_is_of_identities(config)) {
+        return texts_are_equal(config->name, IDENTITY_GROUP) && has_no_secrets;
+    }
+    return group_name_is_valid(config->name) &&
+           (config_is_sealed(config) ? has_no_secrets : account_is_valid(config->account));
 }
 
 bool group_config_is_valid(const Redoubt__GroupConfig *config) {
     bool is_valid =
         config != NULL && scope_is_valid(config) && text_is_within(config->prefix, 0, LIMIT_NAME) &&
-        config->n_members > 0 && config->n_members <= LIMIT_GROUP_MEMBERS &&
+        config->n_members > 0 && group_count_participants(config) <= LIMIT_GROUP_MEMBERS &&
         config->n_former_members <= LIMIT_GROUP_MEMBERS &&
         config->n_kept_names <= LIMIT_GROUP_MEMBERS && config->n_preferred <= LIMIT_GROUP_MEMBERS &&
         (config->owns_keys || !config->takes_keys) &&
@@ -60,9 +64,11 @@ bool group_config_is_valid(const Redoubt__GroupConfig *config) {
         mappings_are_valid(config->keys, config->n_keys) &&
         mappings_are_valid(config->functions, config->n_functions);
 
-    for (size_t i = 0; is_valid && i < config->n_members; i++) {
-        is_valid = region_name_is_valid(config->members[i]->region) &&
-                   group_find_member(config, config->members[i]->region) == config->members[i];
+    for (size_t i = 0; is_valid && i < group_count_participants(config); i++) {
+        const Redoubt__GroupMember *member = group_participant(config, i);
+
+        is_valid = region_name_is_valid(member->region) &&
+                   group_find_participant(config, member->region) == member;
     }
     for (size_t i = 0; is_valid && i < config->n_kept_names; i++) {
         is_valid = region_name_is_valid(config->kept_names[i]);
@@ -78,13 +84,13 @@ static bool peer_is_valid(const Redoubt__GroupPeer *peer) {
         peer != NULL && region_name_is_valid(peer->region) &&
         epoch_is_absent_or_valid(peer->epoch) && epoch_is_absent_or_valid(peer->promised) &&
         text_is_at_most(peer->refusal, GROUP_REFUSAL_MAX) &&
-        text_is_at_most(peer->suspects_cursor, LIMIT_NAME) &&
+        text_is_at_most(peer->suspects_cursor, LIMIT_GROUP_ITEM_NAME) &&
         text_is_at_most(peer->heir, LIMIT_REGION_NAME) &&
-        (peer->staged == NULL || text_is_at_most(peer->staged->after, LIMIT_DIRECTORY_NAME)) &&
+        (peer->staged == NULL || text_is_at_most(peer->staged->after, LIMIT_GROUP_ITEM_NAME)) &&
         peer->n_names <= LIMIT_GROUP_PAGE_PENDING;
 
     for (size_t i = 0; is_valid && i < peer->n_names; i++) {
-        is_valid = text_is_within(peer->names[i]->name, 1, LIMIT_NAME);
+        is_valid = text_is_within(peer->names[i]->name, 1, LIMIT_GROUP_ITEM_NAME);
     }
     return is_valid;
 }
@@ -116,7 +122,7 @@ bool group_report_is_valid(const Redoubt__GroupReport *report) {
  * overflow. */
 bool group_page_is_valid(const Redoubt__GroupPage *page) {
     return page->through < INT64_MAX && page->complete < INT64_MAX &&
-           text_is_at_most(page->suspects_through, LIMIT_NAME);
+           text_is_at_most(page->suspects_through, LIMIT_GROUP_ITEM_NAME);
 }
 
 bool group_ballot_is_valid(const Redoubt__GroupBallot *ballot) {
@@ -131,6 +137,9 @@ uint16_t group_order_level(const Redoubt__GroupOrder *order) {
 
     if (config != NULL && config_is_of_identities(config)) {
         return LEVEL_OF_IDENTITY_GROUP;
+    }
+    if (config != NULL && config->n_witnesses > 0) {
+        return LEVEL_OF_WITNESSES;
     }
     if (order->adopts || (config != NULL && (config->owns_keys || config->is_widened))) {
         return LEVEL_OF_GROUP_KEYS;

@@ -148,8 +148,12 @@ void group_config_set(struct group_work *work, const Redoubt__GroupConfig *confi
     }
     redoubt__group_config__free_unpacked(work->group->config, NULL);
     work->group->config = copy;
-    for (size_t i = 0; i < copy->n_members; i++) {
-        add_peer(work, copy->members[i]->region);
+    /* A witness needs nothing from another witness, which can be no candidate. */
+    const size_t n_peers =
+        config_is_sealed(copy) ? copy->n_members : group_count_participants(copy);
+
+    for (size_t i = 0; i < n_peers; i++) {
+        add_peer(work, group_participant(copy, i)->region);
     }
     if (copy->removing != NULL) {
         add_peer(work, copy->removing);

@@ -131,7 +131,7 @@ static void stamp_changes(struct group_work *work, const Redoubt__Directory *dir
 }
 
 void identities_sync(struct group_work *work) {
-    if (!work_is_of_identities(work)) {
+    if (!work_is_of_identities(work) || config_is_sealed(work->group->config)) {
         return;
     }
     AUTO(directory_release)

@@ -9,7 +9,7 @@
 
 /* Makes the directory's home and epoch follow the group. A primary also gives the item a new stamp
  * if the directory has changed. Call this function before a changed work is saved. It does nothing
- * for a group of secrets. */
+ * for a group of secrets, or in a witness. */
 void identities_sync(struct group_work *work);
 
 /* Applies a command that can change the directory. */

@@ -61,11 +61,9 @@ void identities_drop_transfer(struct group_work *work) {
     }
 }
 
-static void identities_stage(struct group_work *work, const Redoubt__GroupPeer *sender,
-                             const Redoubt__IdentityPart *part) {
-    static const Redoubt__DirectoryEntry deletion = REDOUBT__DIRECTORY_ENTRY__INIT;
+void identities_note_part(struct group_work *work, const Redoubt__GroupPeer *sender,
+                          const Redoubt__IdentityPart *part) {
     Redoubt__IdentityLog *log = work->log->identities;
-    struct directory_name name;
 
     if (log->transfer == NULL) {
         log->transfer = message_new(&redoubt__identity_transfer__descriptor);
@@ -75,6 +73,14 @@ static void identities_stage(struct group_work *work, const Redoubt__GroupPeer *
     }
     redoubt__directory_place__free_unpacked(log->transfer->place, NULL);
     log->transfer->place = message_copy(&part->to->base);
+}
+
+static void identities_stage(struct group_work *work, const Redoubt__GroupPeer *sender,
+                             const Redoubt__IdentityPart *part) {
+    static const Redoubt__DirectoryEntry deletion = REDOUBT__DIRECTORY_ENTRY__INIT;
+    struct directory_name name;
+
+    identities_note_part(work, sender, part);
     for (size_t i = 0; i < part->n_deletes; i++) {
         txn_put_staged_entry(work->txn, part->deletes[i], &deletion);
     }
@@ -227,9 +233,8 @@ static bool may_replace_transfer(const struct group_work *work, const Redoubt__G
                 : group_has_waited(other->heard_ms, work->context->now_ms, LIMIT_GROUP_SILENCE_MS));
 }
 
-/* Returns true if the part begins a transfer, or continues the staged one. */
-static bool admit_part(struct group_work *work, const Redoubt__GroupPeer *sender,
-                       const Redoubt__IdentityPart *part) {
+bool identities_admit_part(struct group_work *work, const Redoubt__GroupPeer *sender,
+                           const Redoubt__IdentityPart *part) {
     const Redoubt__IdentityLog *log = work->log->identities;
     const Redoubt__IdentityMark *mark = identity_mark_at(log, UINT64_MAX);
 
@@ -252,7 +257,8 @@ bool identities_receive(struct group_work *work, const Redoubt__GroupPeer *sende
     const bool is_from_primary = group_is_led_by(work->group, sender->region);
 
     if (!part_is_valid(part) || !directory_secrets_may_come(work->txn, part->puts, part->n_puts) ||
-        !admit_part(work, sender, part)) {
+        (part->has_since && part->is_first && item->ballot != NULL) ||
+        !identities_admit_part(work, sender, part)) {
         return false;
     }
     AUTO(directory_release)

@@ -11,6 +11,13 @@
 MUSTCHECK bool identities_receive(struct group_work *work, const Redoubt__GroupPeer *sender,
                                   const Redoubt__InboundItem *item);
 
+/* Returns true if the part continues the staged transfer, or begins one in its place. */
+MUSTCHECK bool identities_admit_part(struct group_work *work, const Redoubt__GroupPeer *sender,
+                                     const Redoubt__IdentityPart *part);
+/* Records how far the transfer has got with an admitted part. */
+void identities_note_part(struct group_work *work, const Redoubt__GroupPeer *sender,
+                          const Redoubt__IdentityPart *part);
+
 /* Discards an unfinished transfer. Does nothing for a group of secrets. */
 void identities_drop_transfer(struct group_work *work);
 

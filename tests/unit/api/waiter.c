@@ -46,6 +46,9 @@ struct worker *exchange_worker(const struct exchange *of) {
 const char *exchange_peer_region(const struct exchange *of) {
     return "eu-west-1";
 }
+bool exchange_peer_is_witness(const struct exchange *of) {
+    return false;
+}
 void exchange_reply(struct exchange *to, const struct http_response *response) {
     to->replies++;
     to->status = response->status;

@@ -71,6 +71,9 @@ struct worker *exchange_worker(const struct exchange *exchange) {
 const char *exchange_peer_region(const struct exchange *exchange) {
     return exchange->peer_region;
 }
+bool exchange_peer_is_witness(const struct exchange *exchange) {
+    return false;
+}
 uint64_t exchange_peer_node(const struct exchange *exchange) {
     return exchange->peer_node;
 }

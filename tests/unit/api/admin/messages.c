@@ -415,10 +415,10 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
 #define GROUP_OPTIONS "acks:s,automatic:b,preferred:[s],reads:s,takes_keys:b,owns_keys:b"
 #define GROUP_CHANGED                                                                              \
     "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
-    "s,reason:s}]," GROUP_OPTIONS ",kept_names:[s],turned_off:[s]}"
+    "s,reason:s}]," GROUP_OPTIONS ",kept_names:[s],turned_off:[s],witnesses:[s]}"
 #define GROUP_SUMMARY                                                                              \
     "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,kept_names:[s],is_leaving:"             \
-    "b," GROUP_OPTIONS ",trusts_restarts:b"
+    "b," GROUP_OPTIONS ",trusts_restarts:b,witnesses:[s]"
 #define GROUP_MOVED                                                                                \
     "{group:s,primary:s,former_primary:s,epoch:n,method:s,is_moved:b,is_pending:b,can_move:b,"     \
     "obstacle:s,may_lose_changes:b,missing:s,unreachable:s,note:s}"
@@ -474,7 +474,7 @@ static const struct pinned_op {
     {"ControlReplication", "POST /v1/dev/replication",
      "{how:s,secret:s,region:s,group:s,regions:s,stopped:s,ignored:s,mark:s}",
      "{leads:b,leader:s,pending:n,reason:s,region:s,mark:s,exists:b,blocked:b,home:s,epoch:n,"
-     "revision:n,deactivations:n,groups:n,group:s}"},
+     "revision:n,deactivations:n,witness:b,groups:n,group:s}"},
     {"ExplainAccess", "POST /v1/access/explain", "{principal:s!,action:s!,resource:s}",
      "{allowed:b,reason:s,lacks:s,statements:[{policy:s,kind:s,sid:s,number:n,denies:b,group:s}]}"},
     {"LookupEvents", "POST /v1/audit/events",
@@ -488,7 +488,7 @@ static const struct pinned_op {
     {"ListRotations", "POST /v1/rotation/status", "{secret:s,account:s,after:s,how:s}", NULL},
     {"RunRotation", "POST /v1/rotation/run", "{secret:s!,account:s}", "{arn:s,token:s}"},
     {"ListRegions", "GET /v1/regions", "{}",
-     "{region:s,regions:[{name:s,addresses:s,added:b,paused:b,removed:b,isolated:b}]}"},
+     "{region:s,regions:[{name:s,addresses:s,added:b,paused:b,removed:b,isolated:b,witness:b}]}"},
     {"AddRegion", "POST /v1/regions/add", "{region:s!,addresses:s!,how:s}", NULL},
     {"IntroduceRegion", "POST /v1/regions/introduce", "{region:s!,addresses:s!,how:s,principal:s}",
      NULL},
@@ -512,12 +512,13 @@ static const struct pinned_op {
     {"CreateFailoverGroup", "POST /v1/groups/create",
      "{group:s!,regions:s!,account:s,prefix:s,takes_keys:b,add_keys:s,keys:s,functions:s,acks:s,"
      "automatic:b,preferred:s,"
-     "reads:s,how:s}",
+     "reads:s,how:s,witness:s}",
      GROUP_CHANGED},
     {"UpdateFailoverGroup", "POST /v1/groups/update",
      "{group:s!,add_region:s,remove_region:s,keep_name:s,drop_name:s,keys:s,functions:s,acks:s,"
      "automatic:b,preferred:s,"
-     "reads:s,trusts_restarts:b,how:s,prefix:s,takes_keys:b,add_keys:s,whole_account:b}",
+     "reads:s,trusts_restarts:b,how:s,prefix:s,takes_keys:b,add_keys:s,whole_account:b,"
+     "add_witness:s,remove_witness:s}",
      GROUP_CHANGED},
     {"DeleteFailoverGroup", "POST /v1/groups/delete", "{group:s!,force:b}",
      "{group:s,primary:s,is_deleted:b}"},
@@ -528,10 +529,10 @@ static const struct pinned_op {
      "takeover_cause:s,former_primary:s,moving_to:s,handover_failure:s,keys:s,functions:s,"
      "key_matches:s,are_key_matches_partial:b,"
      "members:[{region:s,state:s,epoch:n,behind:n,lag_ms:n,pending:n,failed:n,refusal:s,"
-     "names:[{name:s,failure:s}]}]}"},
+     "names:[{name:s,failure:s}],is_witness:b}]}"},
     {"TestFailoverGroup", "POST /v1/groups/test", "{group:s!}",
      "{group:s,primary:s,is_ready:b,members:[{region:s,state:s,checks:[{check:s,outcome:s,"
-     "detail:s}]}]}"},
+     "detail:s}],is_witness:b}]}"},
     {"TestGroupMember", "POST /v1/groups/drill", "{group:s!,caller:s,principal:s}",
      "{reaches:s,checks:[{check:s,outcome:s,detail:s}]}"},
     {"SwitchoverGroup", "POST /v1/groups/switchover", "{group:s!,region:s!,how:s}", GROUP_MOVED},
@@ -552,7 +553,7 @@ static const struct pinned_op {
     {"StoreAccessDays", "POST /v1/groups/access-days", "{document:s!}", NULL},
     {"StoreKeyCopies", "POST /v1/keys/copies", "{document:s!,principal:s}", NULL},
     {"ReadGroupState", "POST /v1/groups/state", "{group:s!}",
-     "{group:s,log:s,own:s,now_ms:n,level:n,paused:s}"},
+     "{group:s,log:s,own:s,now_ms:n,level:n,paused:s,reaches:s}"},
     {"OrderGroup", "POST /v1/groups/order",
      "{group:s!,how:s,document:s!,ordered_in:s,caller:s,principal:s}", NULL},
     {"ListKeyMatches", "POST /v1/groups/matches", "{group:s!}", "{matches:s,is_partial:b}"},

@@ -17,7 +17,6 @@
 #include "api/status/vitals.h"
 #include "tests/unit/support/admin_ops_fake.h"
 #include "tests/unit/support/open_keyring.h"
-#include "tests/unit/support/peer_names.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -41,6 +40,8 @@ struct exchange {
 
 enum { MEMBER = 0x11, FORMER_MEMBER = 0x12 };
 
+static bool has_witness_certificate, is_witness;
+
 const struct http_request *exchange_request(const struct exchange *exchange) {
     return &exchange->request;
 }
@@ -49,6 +50,9 @@ const char *exchange_peer_region(const struct exchange *exchange) {
 }
 uint64_t exchange_peer_node(const struct exchange *exchange) {
     return exchange->node;
+}
+bool exchange_peer_is_witness(const struct exchange *exchange) {
+    return has_witness_certificate;
 }
 void exchange_reply(struct exchange *exchange, const struct http_response *response) {
     exchange->status = response->status;
@@ -130,7 +134,17 @@ enum errc view_each_peer(const struct view *view,
 
 /* ---- The rows ---- */
 
-static const char *const peers[] = {"eu-west-1"};
+static struct peer_regions *known_regions(void) {
+    static const struct peer peers[] = {{"eu-west-1", "127.0.0.1:1"},
+                                        {"eu-north-1", WITNESS_PREFIX "127.0.0.1:1"}};
+    static struct peer_regions *regions;
+    struct err err;
+
+    if (regions == NULL) {
+        assert_int_equal(peer_regions_new(peers, ARRAY_LEN(peers), &regions, &err), OK);
+    }
+    return regions;
+}
 
 /* Another region, the own one, nobody. */
 static const struct expected {
@@ -250,7 +264,8 @@ static struct exchange knock(const char *region, uint64_t node, const char *meth
                              const char *path) {
     static const char inner[] = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
     struct service service = {.region = "us-east-1",
-                              .regions = peer_names(peers, 1),
+                              .regions = known_regions(),
+                              .is_witness = is_witness,
                               .keyring = open_keyring(),
                               .peer_ca = "/nowhere/ca.pem",
                               .joins_by_certificate = joins_by_certificate};
@@ -293,6 +308,42 @@ static void test_every_row(void **state) {
     }
 }
 
+static bool is_among(const char *paths, const struct peer_path *row) {
+    char word[64];
+
+    (void)snprintf(word, sizeof(word), " %s ", row->path);
+    return expected_of(row)->anybody || strstr(paths, word) != NULL;
+}
+
+/* A witness's messages to /v1/replicate must belong to a failover group, and pass the checks of
+ * replication/groups/witness_inbound.h. The other paths only show that a node is alive. */
+#define OF_A_VOTE " /v1/replicate /v1/groups/probe /v1/ping /v1/ping/retry /v1/vitals "
+
+static void test_the_certificate_of_a_witness(void **state) {
+    for (size_t i = 0; i < peer_paths_len; i++) {
+        const struct peer_path *row = &peer_paths[i];
+
+        has_witness_certificate = true;
+        expect(row, "eu-north-1", MEMBER, is_among(OF_A_VOTE, row));
+        expect(row, "eu-west-1", MEMBER, is_among("", row));
+        expect(row, "us-east-1", MEMBER, is_among("", row));
+        has_witness_certificate = false;
+        expect(row, "eu-north-1", MEMBER, is_among("", row));
+    }
+}
+
+/* No region can send a client's request, an identity or a key to a witness by mistake. */
+static void test_the_paths_of_a_witness(void **state) {
+    is_witness = true;
+    for (size_t i = 0; i < peer_paths_len; i++) {
+        expect(&peer_paths[i], "eu-west-1", MEMBER,
+               is_among(OF_A_VOTE "/v1/region /v1/promotions/witness /v1/overview/region "
+                                  "/v1/regions/introduce /v1/groups/state ",
+                        &peer_paths[i]));
+    }
+    is_witness = false;
+}
+
 /* The setting opens one path, and only to nodes of this region. */
 static void test_joining_by_certificate(void **state) {
     joins_by_certificate = true;
@@ -325,6 +376,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_row),
         cmocka_unit_test(test_joining_by_certificate),
+        cmocka_unit_test(test_the_certificate_of_a_witness),
+        cmocka_unit_test(test_the_paths_of_a_witness),
         cmocka_unit_test(test_other_paths),
         cmocka_unit_test(test_whose_request_it_is),
     };

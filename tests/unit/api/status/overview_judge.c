@@ -301,6 +301,17 @@ static void fail_probes(struct overview_region *from, struct overview_probe *pro
     from->n_probes = 1;
 }
 
+/* A witness gets no replicas, so only its silence and the probes can show a problem. */
+static void test_a_witness(void **state) {
+    struct overview_probe out = {.region = "eu-west-1", .failures = 2, .error = "timeout"};
+
+    FINDS("", west.is_witness = true; region.n_others = 0);
+    FINDS("peer_unreachable", west.is_witness = true; region.n_others = 0;
+          fail_probes(&region, &out));
+    FINDS("witness_down", region.n_others = 0; fail_probes(&region, &out);
+          west = (struct overview_region){.region = "eu-west-1", .is_witness = true});
+}
+
 static void test_a_broken_idle_connection_is_one_problem(void **state) {
     struct overview_probe out = {.region = "eu-west-1", .failures = 2, .error = "timeout"};
     struct overview_probe in = {.region = "us-east-1", .failures = 2, .error = "timeout"};
@@ -637,6 +648,7 @@ int main(void) {
         cmocka_unit_test(test_texts_about_regions),
         cmocka_unit_test(test_a_lost_region_is_one_problem),
         cmocka_unit_test(test_a_broken_connection_is_one_problem),
+        cmocka_unit_test(test_a_witness),
         cmocka_unit_test(test_a_broken_idle_connection_is_one_problem),
         cmocka_unit_test(test_a_failed_node_is_one_problem),
         cmocka_unit_test(test_urgent_ones_come_first_and_there_is_an_end),

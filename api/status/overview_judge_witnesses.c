@@ -1,0 +1,55 @@
+/* Evaluates the witnesses. A witness has no secrets, backups or identities, so only its nodes and
+ * its connections are checked. The primary of each group reports it as a member. */
+#include "api/status/overview_judge.h"
+
+#include <string.h>
+
+static bool has_failed(const struct overview_probe *probe) {
+    return probe != NULL && (probe->is_refused || probe->failures >= OVERVIEW_PROBE_FAILURES);
+}
+
+void judge_witness_silence(struct judge *judge) {
+    const struct overview_region *region = judge->region;
+
+    REPORT(judge, PROBLEM_WITNESS_DOWN,
+           "The witness does not answer (%s). Its groups may not survive the loss of a site.",
+           region->why);
+    ADVISE(judge,
+           "Check its machine, and the connections to it. If it is lost: redoubt invite --witness "
+           "%s=HOST",
+           region->region);
+}
+
+/* A failover needs the link between the witness and the remaining site, which carries no changes
+ * before that failover. Only the probes notice if it is broken. */
+void judge_witness_links(struct judge *judge) {
+    const struct overview *overview = judge->overview;
+    const struct overview_region *witness = judge->region;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        const struct overview_region *site = &overview->regions[i];
+        const struct overview_probe *inbound = overview_find_probe(site, witness->region);
+        const struct overview_probe *outbound = overview_find_probe(witness, site->region);
+        const bool is_outbound = !has_failed(inbound);
+        const struct overview_probe *probe = is_outbound ? outbound : inbound;
+
+        if (!has_failed(probe) || judge_is_out_of_service(site)) {
+            continue;
+        }
+        REPORT(judge, PROBLEM_PEER_UNREACHABLE, "%s cannot reach %s (%s).",
+               is_outbound ? witness->region : site->region,
+               is_outbound ? site->region : witness->region,
+               probe->is_refused ? "it is not accepted as a peer" : probe->error);
+        ADVISE(judge,
+               probe->is_refused
+                   ? "Add the missing peer with `redoubt region add`. Until then, %s "
+                     "cannot take over with the witness's vote."
+                   : "Repair the connection. Until then, %s cannot take over with the "
+                     "witness's vote.",
+               site->region);
+    }
+    if (strcmp(overview->region, witness->region) == 0) {
+        REPORT(judge, PROBLEM_UNCHECKED, "A witness may not read the state of the other regions.");
+        ADVISE(judge, "Run `redoubt status` in a full member.");
+    }
+}
