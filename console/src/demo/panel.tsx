@@ -90,14 +90,15 @@ function Buttons({
 
 function Demonstration({ base }: { base: string }) {
   const call = useCall();
-  const selected = useSession().region;
+  const { region: selected, witnesses } = useSession();
   const run = useRun();
   const [error, setError] = useState<unknown>(null);
   const listed = useAnyRegion<{ answer: string }>("InjectFault", { how: "list" }, { every: POLL_MS, region: base });
   const rights = useMayEach(ACTIONS, undefined, base);
   const missing = ACTIONS.find((_, i) => rights?.[i] === false);
   const faults = listed.value && parseFaults(listed.value.value.answer);
-  const hasRegions = faults === null || faults.regions.length >= REGIONS_MIN;
+  const sites = (faults?.regions ?? []).filter((region) => !witnesses.includes(region));
+  const hasRegions = faults === null || sites.length >= REGIONS_MIN;
   const isPossible = faults !== null && hasRegions && rights !== undefined && missing === undefined;
   useEffect(() => {
     if (isPossible) {
@@ -115,7 +116,7 @@ function Demonstration({ base }: { base: string }) {
     )
   ) : (
     <>
-      An automatic failover needs three regions, so that two can agree on a new primary. Run <code>redoubt dev</code> without{" "}
+      The demonstration needs three regions, and none of them may be a witness. Run <code>redoubt dev</code> without{" "}
       <code>--regions</code>.
     </>
   );
@@ -127,7 +128,7 @@ function Demonstration({ base }: { base: string }) {
           {text}
         </span>
       }
-      actions={isPossible && <Buttons place={{ call, base, selected, faults }} run={run} onError={setError} refresh={listed.reload} />}
+      actions={isPossible && <Buttons place={{ call, base, selected, faults, sites }} run={run} onError={setError} refresh={listed.reload} />}
     >
       {hasRegions && missing !== undefined && <NeedsPermission action={missing} />}
       <ErrorBox error={error ?? listed.error} />

@@ -21,10 +21,12 @@ export interface Place {
   base: string;
   selected: string;
   faults: Faults;
+  /** The regions that can be full members of a group. */
+  sites: string[];
 }
 
-async function start({ call, base, selected, faults }: Place): Promise<void> {
-  setRun(await prepare(call, base, selected, faults.regions));
+async function start({ call, base, selected, sites }: Place): Promise<void> {
+  setRun(await prepare(call, base, selected, sites));
   resumeWriter(call);
 }
 

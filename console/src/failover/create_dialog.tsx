@@ -3,6 +3,7 @@ import { Choice, Notice, SelectField, TextField, toast } from "../design";
 import { useSession } from "../session/context";
 import { href, navigate } from "../shell/route";
 import { ChangeDialog } from "./change_dialog";
+import { WITNESS_HINT } from "./model";
 import { OptionFields } from "./option_fields";
 import { changedOptions, DEFAULT_OPTIONS } from "./options";
 
@@ -14,6 +15,7 @@ const prefixProblem = (prefix: string) =>
 
 export function CreateDialog({ via, onClose }: { via: string; onClose: () => void }) {
   const session = useSession();
+  const { witnesses } = session;
   const [name, setName] = useState("");
   const [prefix, setPrefix] = useState("");
   const [isWholeAccount, setWholeAccount] = useState(false);
@@ -21,12 +23,18 @@ export function CreateDialog({ via, onClose }: { via: string; onClose: () => voi
   const [primary, setPrimary] = useState(via);
   const [chosen, setChosen] = useState<readonly string[]>(session.regions.slice(0, MEMBERS_MAX - 1));
   const [options, setOptions] = useState(DEFAULT_OPTIONS);
+  const [witness, setWitness] = useState("");
 
   const members = [primary, ...chosen.filter((region) => region !== primary)];
   const hasScope = isWholeAccount || (prefix !== "" && prefixProblem(prefix) === undefined);
   const isComplete = name !== "" && nameProblem(name) === undefined && hasScope && members.length >= 2;
   const scope = { account: account.trim(), prefix: isWholeAccount ? "" : prefix };
-  const request = { group: name, regions: members.join(","), ...scope, ...changedOptions(DEFAULT_OPTIONS, options) };
+  const places = { regions: members.join(","), ...(witness === "" ? {} : { witness }) };
+  const request = { group: name, ...places, ...scope, ...changedOptions(DEFAULT_OPTIONS, options) };
+  const chooseWitness = (region: string) => {
+    setWitness(region);
+    setOptions(region === "" || options.mode !== "asynchronous" ? options : { ...options, mode: "automatic" });
+  };
   const onDone = (isChanged: boolean) => {
     toast(isChanged ? `Created the group ${name}. The first copy has begun.` : `The group ${name} exists already.`);
     navigate(href(["failover", name]));
@@ -72,12 +80,15 @@ export function CreateDialog({ via, onClose }: { via: string; onClose: () => voi
           <small class="muted">Each gets all present and future secrets of the group.</small>
         </fieldset>
       </div>
+      {witnesses.length > 0 && (
+        <SelectField label="Witness" value={witness} onValue={chooseWitness} options={[["", "None"], ...witnesses]} hint={WITNESS_HINT} />
+      )}
       {session.regions.length < 2 && (
         <Notice>
           A group needs a second region. Add one with <code>redoubt invite</code>. Listing them needs <code>redoubt:ListRegions</code>.
         </Notice>
       )}
-      <OptionFields options={options} onOptions={setOptions} memberCount={members.length}>
+      <OptionFields options={options} onOptions={setOptions} memberCount={members.length + (witness === "" ? 0 : 1)}>
         <TextField label="Account" value={account} onValue={setAccount} maxLength={12} inputMode="numeric" />
       </OptionFields>
     </ChangeDialog>

@@ -5,7 +5,7 @@ import { Notice, type Question, SelectField, toast } from "../design";
 import type { Call } from "../session/context";
 import { href, navigate } from "../shell/route";
 import { ChangeDialog } from "./change_dialog";
-import { type GroupDetails, hasPrimary } from "./model";
+import { type GroupDetails, hasPrimary, WITNESS_HINT, witnessesOf } from "./model";
 import { OptionFields } from "./option_fields";
 import { changedOptions, optionsOf } from "./options";
 
@@ -43,8 +43,14 @@ export function SettingsDialog({ group, via, onClose }: GroupDialogProps) {
   );
 }
 
-export function AddMemberDialog({ group, via, regions, onClose }: GroupDialogProps & { regions: readonly string[] }) {
-  const [region, setRegion] = useState(regions[0] ?? "");
+interface AddMemberProps extends GroupDialogProps {
+  regions: readonly string[];
+  witnesses: readonly string[];
+}
+
+export function AddMemberDialog({ group, via, regions, witnesses, onClose }: AddMemberProps) {
+  const [region, setRegion] = useState(regions[0] ?? witnesses[0] ?? "");
+  const isWitness = witnesses.includes(region);
   return (
     <ChangeDialog
       title={`Add a member to ${group.name}`}
@@ -52,7 +58,7 @@ export function AddMemberDialog({ group, via, regions, onClose }: GroupDialogPro
       operation="UpdateFailoverGroup"
       via={via}
       needsReview
-      request={{ group: group.name, add_region: region }}
+      request={{ group: group.name, [isWitness ? "add_witness" : "add_region"]: region }}
       onDone={() => toast(`${region} is joining the group.`)}
       onClose={onClose}
     >
@@ -60,14 +66,15 @@ export function AddMemberDialog({ group, via, regions, onClose }: GroupDialogPro
         label="Region"
         value={region}
         onValue={setRegion}
-        options={regions}
-        hint="The region gets every secret of the group. It can take over when its first copy is complete."
+        options={[...regions, ...witnesses.map((name) => [name, `${name} (witness)`] as const)]}
+        hint={isWitness ? WITNESS_HINT : "The region gets every secret of the group. It can take over when its first copy is complete."}
       />
     </ChangeDialog>
   );
 }
 
 export function RemoveMemberDialog({ group, via, region, onClose }: GroupDialogProps & { region: string }) {
+  const [isWitness] = useState(witnessesOf(group).includes(region));
   return (
     <ChangeDialog
       title={`Remove ${region} from ${group.name}`}
@@ -75,12 +82,18 @@ export function RemoveMemberDialog({ group, via, region, onClose }: GroupDialogP
       operation="UpdateFailoverGroup"
       via={via}
       danger
-      request={{ group: group.name, remove_region: region }}
+      request={{ group: group.name, [isWitness ? "remove_witness" : "remove_region"]: region }}
       onDone={() => toast(`Removed ${region} from the group.`)}
       onClose={onClose}
     >
-      <p>{region} keeps its copies, but nothing updates them. Applications that read there will get outdated values.</p>
-      <p>Applications that call the other members can go on signing for {region} and using its ARNs.</p>
+      {isWitness ? (
+        <p>{region} loses its vote, and deletes its sealed copy.</p>
+      ) : (
+        <>
+          <p>{region} keeps its copies, but nothing updates them. Applications that read there will get outdated values.</p>
+          <p>Applications that call the other members can go on signing for {region} and using its ARNs.</p>
+        </>
+      )}
       {group.acks === "majority" && group.members.length === 3 && (
         <Notice tone="warn">A majority of the two remaining members is both, so writes stop when either region is lost.</Notice>
       )}

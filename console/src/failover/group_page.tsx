@@ -10,7 +10,18 @@ import { href } from "../shell/route";
 import { ConflictsCard } from "./conflicts";
 import { AddMemberDialog, deletionQuestion, RemoveMemberDialog, SettingsDialog } from "./group_dialogs";
 import { MembersCard, StateLabel } from "./members";
-import { type GroupDetails, groupState, hasPrimary, lastTakeover, majorityState, membersOf, MODE_TITLES, modeOf, scopeOf } from "./model";
+import {
+  type GroupDetails,
+  groupState,
+  hasPrimary,
+  lastTakeover,
+  majorityState,
+  membersOf,
+  MODE_TITLES,
+  modeOf,
+  scopeOf,
+  witnessesOf,
+} from "./model";
 import { MoveButtons } from "./move_buttons";
 import { ReadinessCard } from "./readiness";
 
@@ -88,6 +99,7 @@ function GroupBody({ group, via, reload }: { group: GroupDetails; via: string; r
   const mayChange = useMay("redoubt:UpdateFailoverGroup", undefined, via) === true && hasPrimary(group);
   const members = membersOf(group);
   const outsiders = session.regions.filter((region) => !members.includes(region));
+  const witnesses = session.witnesses.filter((region) => group.acks === "majority" && !witnessesOf(group).includes(region));
   const onClose = () => {
     setOpen(null);
     reload();
@@ -100,16 +112,16 @@ function GroupBody({ group, via, reload }: { group: GroupDetails; via: string; r
         <div class="stack">
           <MembersCard
             group={group}
-            onAdd={mayChange && outsiders.length > 0 ? () => setOpen("add") : undefined}
-            onRemove={mayChange && members.length > 2 ? (region) => setOpen({ remove: region }) : undefined}
+            onAdd={mayChange && outsiders.length + witnesses.length > 0 ? () => setOpen("add") : undefined}
+            onRemove={mayChange && group.members.length > 2 ? (region) => setOpen({ remove: region }) : undefined}
           />
-          <ReadinessCard key={`${group.epoch} ${group.regions}`} group={group.name} via={via} />
+          <ReadinessCard key={`${group.epoch} ${group.regions} ${witnessesOf(group).join()}`} group={group} via={via} />
           <ConflictsCard regions={members} group={group.name} />
         </div>
         <SettingsCard group={group} onEdit={mayChange ? () => setOpen("settings") : undefined} />
       </div>
       {open === "settings" && <SettingsDialog {...props} />}
-      {open === "add" && <AddMemberDialog {...props} regions={outsiders} />}
+      {open === "add" && <AddMemberDialog {...props} regions={outsiders} witnesses={witnesses} />}
       {typeof open === "object" && open !== null && <RemoveMemberDialog {...props} region={open.remove} />}
     </>
   );

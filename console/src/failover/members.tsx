@@ -1,28 +1,37 @@
 // The members of a group: as a row of tiles, and as the table on the group's page.
-import { Crown, Plus } from "lucide-preact";
+import { Crown, Eye, Plus } from "lucide-preact";
 import { Badge, Button, Card, type Column, count, duration, Notice, Status, Table } from "../design";
-import { type Group, type GroupDetails, type Member, membersOf, memberState, type State } from "./model";
+import { type Group, type GroupDetails, type Member, membersOf, memberState, type State, WITNESS_HINT, witnessesOf } from "./model";
 
 export const StateLabel = ({ state: [tone, word] }: { state: State }) => <Status tone={tone}>{word}</Status>;
 
-export const PrimaryBadge = () => (
+const PrimaryBadge = () => (
   <Badge tone="info" icon={Crown}>
     Primary
   </Badge>
 );
+
+const WitnessBadge = () => (
+  <Badge icon={Eye} title={WITNESS_HINT}>
+    Witness
+  </Badge>
+);
+
+export const RoleBadge = ({ group, region }: { group: Group; region: string }) =>
+  region === group.primary ? <PrimaryBadge /> : witnessesOf(group).includes(region) ? <WitnessBadge /> : null;
 
 /** The tiles show no states unless the group has its details. */
 export function MemberTiles({ group }: { group: Group | GroupDetails }) {
   const states = "members" in group ? group.members : [];
   return (
     <ul class="member-tiles" aria-label="Members">
-      {membersOf(group).map((region) => {
+      {[...membersOf(group), ...witnessesOf(group)].map((region) => {
         const member = states.find((one) => one.region === region);
         return (
           <li key={region} class={region === group.primary ? "is-primary" : ""}>
             <span class="row">
               <strong>{region}</strong>
-              {region === group.primary && <PrimaryBadge />}
+              <RoleBadge group={group} region={region} />
             </span>
             {member && <StateLabel state={memberState(member)} />}
           </li>
@@ -66,8 +75,8 @@ interface MembersCardProps {
 const figure = (value: number | undefined, format = count): string => (value === undefined ? "–" : format(value));
 
 export function MembersCard({ group, onAdd, onRemove }: MembersCardProps) {
-  const removal = ({ region }: Member) =>
-    region !== group.primary && (
+  const removal = ({ region, is_witness: isWitness }: Member) =>
+    (isWitness === true || (region !== group.primary && membersOf(group).length > 2)) && (
       <Button small kind="quiet" label={`Remove ${region}`} onClick={() => onRemove?.(region)}>
         Remove
       </Button>
@@ -78,7 +87,7 @@ export function MembersCard({ group, onAdd, onRemove }: MembersCardProps) {
       cell: ({ region }) => (
         <span class="row">
           <strong>{region}</strong>
-          {region === group.primary && <PrimaryBadge />}
+          <RoleBadge group={group} region={region} />
         </span>
       ),
     },

@@ -8,8 +8,9 @@ export interface Group {
   prefix: string;
   primary: string;
   epoch: number;
-  /** The members, separated by commas. */
+  /** The full members, separated by commas. */
   regions: string;
+  witnesses?: string[];
   is_leaving: boolean;
   acks?: string;
   automatic?: boolean;
@@ -25,6 +26,7 @@ export interface Member {
   pending?: number;
   failed?: number;
   refusal?: string;
+  is_witness?: boolean;
   names?: { name: string; failure?: string }[];
 }
 
@@ -60,6 +62,10 @@ export function modeOf(group: { acks?: string; automatic?: boolean }): Mode {
 }
 
 export const membersOf = (group: Group): string[] => group.regions.split(",");
+
+export const WITNESS_HINT = "A witness votes and keeps a sealed copy that it cannot read. It is never the primary.";
+
+export const witnessesOf = (group: Group): string[] => group.witnesses ?? [];
 
 export const scopeOf = (group: Group): string => (group.prefix === "" ? `All secrets of account ${group.account}` : `${group.prefix}*`);
 

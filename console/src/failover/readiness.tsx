@@ -5,8 +5,8 @@ import { useAction } from "../api/hooks";
 import { Badge, Button, Card, ErrorBox, Loading, NeedsPermission, plural, Status, Time } from "../design";
 import { useCall } from "../session/context";
 import { useMay } from "../session/rights";
-import { PrimaryBadge } from "./members";
-import type { State } from "./model";
+import { RoleBadge } from "./members";
+import type { Group, State } from "./model";
 
 interface MemberResult {
   region: string;
@@ -15,7 +15,6 @@ interface MemberResult {
 }
 
 interface TestResult {
-  primary: string;
   members: MemberResult[];
 }
 
@@ -29,13 +28,13 @@ const OUTCOMES = new Map<string, State>([
 ]);
 
 /** A member is unfolded unless it is ready. */
-function MemberChecks({ member, isPrimary }: { member: MemberResult; isPrimary: boolean }) {
+function MemberChecks({ member, group }: { member: MemberResult; group: Group }) {
   const [tone, word] = OUTCOMES.get(member.state) ?? UNKNOWN;
   const passed = member.checks.filter((check) => check.outcome === "ok").length;
   return (
     <details class="readiness" open={member.state !== "ready"}>
       <summary>
-        <strong>{member.region}</strong> <Badge tone={tone}>{word}</Badge> {isPrimary && <PrimaryBadge />}{" "}
+        <strong>{member.region}</strong> <Badge tone={tone}>{word}</Badge> <RoleBadge group={group} region={member.region} />{" "}
         <small class="optional">
           {passed} of {plural(member.checks.length, "check")} passed
         </small>
@@ -59,14 +58,14 @@ function MemberChecks({ member, isPrimary }: { member: MemberResult; isPrimary: 
 }
 
 /** The test runs only on request, because the members log in to databases and call rotation functions for it. */
-export function ReadinessCard({ group, via }: { group: string; via: string }) {
+export function ReadinessCard({ group, via }: { group: Group; via: string }) {
   const call = useCall();
   const may = useMay(ACTION, undefined, via);
   const { busy, error, run } = useAction();
   const [test, setTest] = useState<{ at: number; result: TestResult } | null>(null);
   const start = async () => {
     setTest(null);
-    setTest({ result: await call<TestResult>("redoubt.TestFailoverGroup", { group }, { region: via }), at: Date.now() });
+    setTest({ result: await call<TestResult>("redoubt.TestFailoverGroup", { group: group.name }, { region: via }), at: Date.now() });
   };
   const members = test?.result.members ?? [];
   const about =
@@ -95,7 +94,7 @@ export function ReadinessCard({ group, via }: { group: string; via: string }) {
       {members.length > 0 && (
         <div>
           {members.map((member) => (
-            <MemberChecks key={member.region} member={member} isPrimary={member.region === test?.result.primary} />
+            <MemberChecks key={member.region} member={member} group={group} />
           ))}
         </div>
       )}

@@ -37,6 +37,7 @@ export interface GroupReport {
 
 interface RegionReport {
   region: string;
+  witness?: boolean;
   answers: boolean;
   leader?: string;
   failover_groups?: GroupReport[];
@@ -77,13 +78,15 @@ function reportedState(member: MemberReport, regions: readonly RegionReport[]): 
 }
 
 function Members({ group, regions }: { group: GroupReport; regions: readonly RegionReport[] }) {
+  const isWitness = (name: string) => regions.some(({ region, witness }) => region === name && witness === true);
   return group.members === undefined ? (
     <Status>Unknown</Status>
   ) : (
     <ul>
       {group.members.map((member) => (
         <li key={member.region} title={member.refusal}>
-          {member.region} <StateLabel state={reportedState(member, regions)} />
+          {member.region} {isWitness(member.region) && "(witness) "}
+          <StateLabel state={reportedState(member, regions)} />
         </li>
       ))}
     </ul>

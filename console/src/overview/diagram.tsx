@@ -89,7 +89,7 @@ function RegionBox({ region, centre, layout }: { region: RegionView; centre: Pos
       </p>
       <small class="clip">
         {state.word}
-        {state.tone === "good" && ` · ${plural(nodes.length, "node")}`}
+        {state.tone === "good" && ` · ${region.report?.witness === true ? "witness" : plural(nodes.length, "node")}`}
         {state.word === "Degraded" && ` · ${running}/${nodes.length} up`}
       </small>
     </div>

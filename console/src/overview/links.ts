@@ -2,7 +2,7 @@
 import { count, duration } from "../design";
 import { groupsOf } from "../failover/summary";
 import { type State, UNKNOWN } from "./model";
-import { type Link, type Region, reportsOf, type Status } from "./status";
+import { type Link, type Region, type Replication, reportsOf, type Status } from "./status";
 
 export interface LinkView {
   from: string;
@@ -44,8 +44,12 @@ function evidenceOf(link: Link, sender: Region | undefined): string {
   }
 }
 
+/** Only failover groups use the links of a witness. */
+const NO_REPLICAS: Replication = { region: "", peer: false, paused: false, waiting: 0, failed: 0 };
+
 function replicationOf(link: Link, sender: Region | undefined, reports: readonly Region[]): Pick<LinkView, "replication" | "lagMs"> {
-  const own = sender?.replication.find(({ region }) => region === link.to);
+  const hasWitness = reports.some(({ region, witness }) => witness === true && [link.from, link.to].includes(region));
+  const own = hasWitness && sender?.answers === true ? NO_REPLICAS : sender?.replication.find(({ region }) => region === link.to);
   if (own === undefined) {
     return { replication: UNKNOWN, lagMs: undefined };
   }

@@ -1,6 +1,7 @@
 // A card for each region, with its nodes.
 import { Crown } from "lucide-preact";
 import { Badge, Card, Details, duration, listOf, size, Status } from "../design";
+import { WITNESS_HINT } from "../failover/model";
 import { shorten } from "./findings";
 import type { NodeView, RegionView } from "./model";
 import type { Region } from "./status";
@@ -35,6 +36,9 @@ function explain({ report, state }: RegionView): string | undefined {
   }
   if (!report.answers) {
     return `No report: ${shorten(report.why ?? "the reason is unknown")}.`;
+  }
+  if (report.witness === true) {
+    return WITNESS_HINT;
   }
   return report.reached_by === undefined ? undefined : `This report came through ${report.reached_by}.`;
 }

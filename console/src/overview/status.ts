@@ -53,6 +53,7 @@ export interface History {
 
 export interface Region {
   region: string;
+  witness?: boolean;
   answers: boolean;
   why?: string;
   reached_by?: string;

@@ -17,6 +17,8 @@ export interface Session extends Identity {
   readonly region: string;
   /** The regions that the person may know of, sorted by name. */
   readonly regions: readonly string[];
+  /** These regions vote in failover groups, but serve no requests. They are not among `regions`. */
+  readonly witnesses: readonly string[];
 }
 
 const Context = createContext<Session | null>(null);

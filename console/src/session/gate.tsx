@@ -66,7 +66,7 @@ function SecureGate({ Console }: { Console: ComponentType<{ identity: Identity }
   const { identity } = stage;
   if (login !== null) {
     return (
-      <SessionProvider value={{ ...identity, regions: [identity.region] }}>
+      <SessionProvider value={{ ...identity, regions: [identity.region], witnesses: [] }}>
         <Approval query={login} />
       </SessionProvider>
     );

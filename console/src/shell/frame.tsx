@@ -81,14 +81,16 @@ function Layout({ identity }: { identity: Identity }) {
 /** Adds the deployment's other regions to the session, if the person may list them. */
 function WithRegions({ identity }: { identity: Identity }) {
   const session = useSession();
-  const listed = useAnyRegion<{ regions: { name: string; removed: boolean }[] }>(
+  const listed = useAnyRegion<{ regions: { name: string; removed: boolean; witness?: boolean }[] }>(
     "ListRegions",
     {},
     { every: REGIONS_POLL_MS, region: identity.region },
   );
-  const others = (listed.value?.value.regions ?? []).filter((other) => !other.removed).map((other) => other.name);
-  const regions = [...new Set([...session.regions, ...others])].sort();
-  return <SessionProvider value={{ ...session, regions }}><Layout identity={identity} /></SessionProvider>;
+  const others = (listed.value?.value.regions ?? []).filter((other) => !other.removed);
+  const witnesses = others.filter((other) => other.witness === true).map((other) => other.name);
+  const names = new Set([...session.regions, ...others.map((other) => other.name)]);
+  const regions = [...names].filter((name) => !witnesses.includes(name)).sort();
+  return <SessionProvider value={{ ...session, regions, witnesses }}><Layout identity={identity} /></SessionProvider>;
 }
 
 export function Frame({ identity }: { identity: Identity }) {
@@ -97,7 +99,7 @@ export function Frame({ identity }: { identity: Identity }) {
   // The region that serves the page is alive, even if the selected region and the region of the sign-in are lost.
   const serving = useQuery(fetchAbout, []).value?.region ?? region;
   return (
-    <SessionProvider value={{ ...identity, region, regions: [serving, identity.region, region] }}>
+    <SessionProvider value={{ ...identity, region, regions: [serving, identity.region, region], witnesses: [] }}>
       <WithRegions identity={identity} />
     </SessionProvider>
   );

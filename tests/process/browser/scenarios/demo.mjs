@@ -174,7 +174,7 @@ slowTest("the writer ends by itself", { regions: {} }, async (t) => {
 
 slowTest("the panel explains that two regions are too few", { regions: { names: [EAST, EUROPE] } }, async (t) => {
   const page = await t.signIn();
-  await panel(page).getByText("An automatic failover needs three regions").waitFor();
+  await panel(page).getByText("The demonstration needs three regions").waitFor();
   assert.equal(await button(page, "Start a writer").count(), 0);
 });
 

@@ -19,6 +19,9 @@ import {
 
 const LOST_REGION = /ServiceUnavailable|net::ERR_/;
 
+const WITNESS = "eu-north-1";
+const TWO_SITES = { names: [EAST, WEST], witness: WITNESS };
+
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const dialog = (page) => page.getByRole("dialog");
 const describe = (t, group, region = EAST) => t.api.in(region).admin("DescribeFailoverGroup", { group });
@@ -128,6 +131,9 @@ view("failover", {
   allow: LOST_REGION,
   open: (page) => openDialog(page, "Fail over", "This failover can lose data"),
 });
+const createWitnessed = (t) => createGroup(t, { regions: `${EAST},${WEST}`, witness: WITNESS, acks: "majority", automatic: true }, "orders");
+view("witness", { route: "failover/orders", regions: TWO_SITES, prepare: createWitnessed, open: runTest });
+view("overview with a witness", { route: "overview", regions: TWO_SITES, prepare: createWitnessed });
 view("conflicts", { route: "failover", regions: {}, prepare: loseChanges });
 view("conflict", {
   route: "failover/orders",
@@ -326,6 +332,33 @@ slowTest("a group is created, changed and deleted", { regions: {} }, async (t) =
   assert.equal((await t.api.secrets("GetSecretValue", { SecretId: "shop/db" })).SecretString, "first");
   await go(page, `failover/${encodeURIComponent("gone")}`);
   await page.getByText("There is no such failover group").waitFor();
+});
+
+slowTest("a witness is chosen, removed and added again, and is no candidate for the primary", { regions: TWO_SITES }, async (t) => {
+  const page = await t.signIn({ route: "failover" });
+  await fillCreation(page, "shop", "shop/");
+  await dialog(page).getByLabel("Witness").selectOption(WITNESS);
+  assert.ok(await dialog(page).getByRole("radio", { name: /automatic/ }).isChecked());
+  await dialog(page).getByRole("radio", { name: /^Majority, manual/ }).check();
+  await button(page, "Review").click();
+  await button(dialog(page), "Create group").click();
+  const row = page.getByRole("row", { name: new RegExp(`${WITNESS} Witness In sync`) });
+  await row.waitFor();
+  assert.equal(await button(page, `Remove ${WEST}`).count(), 0);
+
+  await openDialog(page, "Switch over", "The dry run found no obstacle");
+  assert.equal(await dialog(page).getByText(WITNESS).count(), 0);
+  await button(dialog(page), "Cancel").click();
+
+  await openDialog(page, `Remove ${WITNESS}`, "deletes its sealed copy");
+  await button(dialog(page), "Remove member").click();
+  await row.waitFor({ state: "detached" });
+  await settled(t, "shop");
+  await openDialog(page, "Add member", "A witness votes");
+  await button(page, "Review").click();
+  await button(dialog(page), "Add member").click();
+  await row.waitFor();
+  assert.deepEqual((await describe(t, "shop")).witnesses, [WITNESS]);
 });
 
 slowTest("the test of a group names the check that fails", { regions: {} }, async (t) => {

@@ -75,7 +75,7 @@ export class Regions {
   }
 }
 
-function commandLine(folder, functions, { names, nodes, isTestMode, backups, settings, seed, many }) {
+function commandLine(folder, functions, { names, witness, nodes, isTestMode, backups, settings, seed, many }) {
   const data = join(folder, "data");
   mkdirSync(data);
   mkdirSync(join(folder, "backups"));
@@ -83,6 +83,7 @@ function commandLine(folder, functions, { names, nodes, isTestMode, backups, set
   const words = ["dev", "--data", data, "--port", "0", "--json", "--stop-on-eof", "--regions", names.join(","), "--nodes", String(nodes)];
   words.push("--account", ACCOUNT, "--lambda-endpoint", `http://127.0.0.1:${functions.address().port}`);
   if (isTestMode) words.push("--test");
+  if (witness !== undefined) words.push("--witness", witness);
   if (seed !== undefined || many > 0) {
     writeFileSync(join(folder, "seed.json"), JSON.stringify({ ...seed, secrets: { ...seed?.secrets, ...fleet(many) } }));
     words.push("--seed", join(folder, "seed.json"));
@@ -105,6 +106,7 @@ async function waitForSessions({ api, names }) {
 
 const DEFAULTS = {
   names: REGIONS,
+  witness: undefined, // the name of a further region that is a witness
   nodes: 1, // in each region
   company: false, // whether to load the data of company.mjs, which needs the default regions
   many: 0, // the number of further secrets below fleet/, each with a replica
