@@ -1,4 +1,5 @@
 """Checks what a client can see of the promises. README.md lists the checks by the names that they report."""
+import json
 import time
 
 from client import passes
@@ -101,6 +102,29 @@ def check_isolated_members(world):
                 world.report("current", f"{node} is cut off, and passes /readyz?current")
 
 
+def check_witness(world):
+    """No client can read the witness, so the group's own report must say that it has caught up. Returns true if the sites have too."""
+    def lagging():
+        shown = [deployment.run(node, "failover-group", "show", group, "--json") for group in groups]
+        if any(done.returncode != 0 for done in shown):
+            return set(deployment.voters)
+        return {row["region"] for done in shown for row in json.loads(done.stdout)["members"] if row["state"] not in ("primary", "in-sync")}
+    deployment, deadline = world.deployment, time.monotonic() + RETURN_SECONDS
+    groups = (GROUP, "@identities") if world.plan.mode == "automatic" else (GROUP,)
+    if not deployment.witness:
+        return True
+    if world.nemesis.impaired_nodes():
+        return False  # a node that hangs makes its region look unreachable in that report
+    node = min(world.nemesis.serving_nodes(), key=lambda node: deployment.region_of(node) in world.nemesis.damaged)
+    if until(deadline, lambda: not lagging()):
+        return True
+    if not until(deadline + RETURN_SECONDS, lambda: deployment.witness not in lagging()):
+        world.report("witness", "the witness has not caught up")
+        world.trace(deployment.describe(deployment.members[0]))
+        raise End
+    return False
+
+
 def check_all(world):
     """Runs every check that the present faults allow. Returns true if the healthy members serve everything."""
     nodes = world.nemesis.serving_nodes()
@@ -159,3 +183,5 @@ def check_logs(world):
     for node, line in world.deployment.logs():
         if VALUE_MARK in line:
             world.report("leak", f"the log of {node} has a secret's value: {line}")
+        if world.deployment.region_of(node) == world.plan.witness and "app/" in line:
+            world.report("leak", f"the log of the witness has a secret's name: {line}")

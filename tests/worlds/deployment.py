@@ -10,7 +10,7 @@ from cluster import Cluster
 
 class Deployment(Cluster):
     def __init__(self, plan, trace, functions_url):
-        super().__init__(plan.members + plan.spare, nodes=plan.nodes)
+        super().__init__(plan.members + plan.spare, nodes=plan.nodes, witness=plan.witness)
         self.plan, self.trace = plan, trace
         self.members = list(plan.members)
         for node in self.nodes_of():
@@ -20,6 +20,10 @@ class Deployment(Cluster):
                 text += f"\n[backup]\ntarget = {self.folder}/backups\nlog_interval_ms = 2000\n"
             self.config(node).write_text(text)
         self.set_cuts(set())
+
+    @property
+    def voters(self):
+        return [*self.members, self.witness] if self.witness else self.members
 
     def hosts(self, name):
         return [self.simulated_host(node) for node in self.nodes_of(name)]

@@ -33,7 +33,7 @@ class Health:
     def working_regions(self):
         """Returns the members that have a quorum of healthy nodes."""
         impaired = self.impaired_nodes()
-        return [region for region in self.deployment.members if 2 * len(set(self.deployment.nodes_of(region)) - impaired) > self.deployment.n_nodes]
+        return [region for region in self.deployment.voters if 2 * len(set(self.deployment.nodes_of(region)) - impaired) > self.deployment.n_nodes]
 
     def are_linked(self, first, second):
         """An isolation does not count, because it impairs its nodes."""
@@ -43,12 +43,13 @@ class Health:
     def has_majority(self):
         candidates = [region for region in self.working_regions() if region not in self.damaged]
         return any(all(self.are_linked(*pair) for pair in itertools.combinations(regions, 2))
-                   for regions in itertools.combinations(candidates, len(self.deployment.members) // 2 + 1))
+                   for regions in itertools.combinations(candidates, len(self.deployment.voters) // 2 + 1))
 
     def serving_nodes(self):
         """Returns a node of each member that must serve: the member works, and no link of it is cut."""
         impaired = self.impaired_nodes()
-        regions = [region for region in self.working_regions() if all(self.are_linked(region, other) for other in self.deployment.members)]
+        regions = [region for region in self.working_regions()
+                   if region in self.deployment.members and all(self.are_linked(region, other) for other in self.deployment.voters)]
         return [next(node for node in self.deployment.nodes_of(region) if node not in impaired) for region in regions if self.has_majority()]
 
     def isolated_nodes(self):
@@ -70,7 +71,9 @@ class Health:
         """Returns true if no active fault holds a machine of this node or region."""
         return not any(fault.holds_machine and fault.nodes.intersection(self.deployment.nodes_of(name)) for fault in self.active)
 
+    def is_whole(self):
+        return len(self.working_regions()) == len(self.deployment.voters) and len(self.serving_nodes()) == len(self.deployment.members)
+
     def forget_recovered_restarts(self):
-        is_whole = len(self.working_regions()) == len(self.serving_nodes()) == len(self.deployment.members)
-        if is_whole and time.monotonic() - self.last_change > RECOVERY_SECONDS:
+        if self.is_whole() and time.monotonic() - self.last_change > RECOVERY_SECONDS:
             self.restarted.clear()

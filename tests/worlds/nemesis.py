@@ -1,6 +1,7 @@
 """Causes the faults of a world. No step is written for a particular fault of the product."""
 import datetime
 import itertools
+import json
 import math
 import re
 import shutil
@@ -71,7 +72,7 @@ class Nemesis(Health):
 
     def choose_machines(self, whole_region=False):
         """Returns a member or one of its nodes that no fault has stopped, or None."""
-        names = self.deployment.members + ([] if whole_region or self.deployment.n_nodes == 1 else self.deployment.nodes_of(*self.deployment.members))
+        names = self.deployment.voters + ([] if whole_region or self.deployment.n_nodes == 1 else self.deployment.nodes_of(*self.deployment.voters))
         names = [name for name in names if self.is_free(name)]
         return self.rng.choice(names) if names else None
 
@@ -92,14 +93,14 @@ class Nemesis(Health):
         return self.rng.choices((("both ways", forth | back), ("outwards", forth), ("inwards", back)), (4, 1, 1))[0]
 
     def isolate(self, name=None):
-        members = self.deployment.members
+        members = self.deployment.voters
         name = name or self.rng.choice(members + (self.deployment.nodes_of(*members) if self.deployment.n_nodes > 1 else []))
         nodes = set(self.deployment.nodes_of(name))
         how, cuts = self.directions(name, set(self.deployment.nodes_of()) - nodes)
         self.begin(Fault("isolate", f"isolate {name} {how}", nodes=nodes, cuts=cuts))
 
     def cut(self):
-        first, second = self.rng.sample(self.deployment.members, 2)
+        first, second = self.rng.sample(self.deployment.voters, 2)
         how, cuts = self.directions(first, self.deployment.nodes_of(second))
         self.begin(Fault("cut", f"cut {first} from {second} {how}", cuts=cuts))
 
@@ -111,7 +112,7 @@ class Nemesis(Health):
             self.deployment.kill(name, self.rng.choice((signal.SIGKILL, signal.SIGKILL, signal.SIGTERM)))
 
     def power_cut(self):
-        for region in self.deployment.members:
+        for region in self.deployment.voters:
             if self.is_free(region):
                 self.kill(region)
 
@@ -151,7 +152,7 @@ class Nemesis(Health):
 
     def take_snapshot(self):
         """No other thread runs during the copy, so it shows the disks of the region at one moment."""
-        region = self.rng.choice([region for region in self.deployment.members if region not in self.damaged])
+        region = self.rng.choice([region for region in self.deployment.voters if region not in self.damaged])
         folder = self.deployment.folder / f"snapshot-{len(self.snapshots)}"
         for node in self.deployment.nodes_of(region):
             shutil.copytree(self.deployment.node_data(node), folder / node, ignore=shutil.ignore_patterns("*.sock"))
@@ -162,7 +163,7 @@ class Nemesis(Health):
         """Destroys the data of a region, unless another region is without its data. Only a minority may be in that state.
         `repair` gives the region other data, and returns the monotonic time that those data show."""
         def undo():
-            self.world.note_going_back(kind, repair(), is_alone=not self.reaches_a_member(region))
+            self.world.note_going_back(region, kind, repair(), is_alone=not self.reaches_a_member(region))
             self.start(region)
         if region and not self.damaged and self.is_free(region):
             self.hold(kind, region, undo if repair else None)
@@ -181,7 +182,7 @@ class Nemesis(Health):
                 shutil.copytree(folder / node, self.deployment.node_data(node))
             return taken
         region, taken, folder = self.rng.choice(self.snapshots)
-        if region not in self.deployment.members or not self.damage("snapshot", region, repair):
+        if region not in self.deployment.voters or not self.damage("snapshot", region, repair):
             self.take_snapshot()
 
     def restore(self):
@@ -194,19 +195,34 @@ class Nemesis(Health):
             return datetime.datetime.fromisoformat(re.search(r"as it was at (\S+Z)", done.stdout)[1]).timestamp() - epoch
         region = self.choose_machines(whole_region=True)
         moment = self.rng.choice((self.world.before_group, *(self.rng.uniform(self.world.before_group, time.monotonic()) for _ in range(3))))
+        if region == self.deployment.witness:  # it has no backups
+            return self.rebuild(region)
         self.damage("restore", region, repair)
 
-    def rebuild(self):
+    def rebuild(self, region=None):
         def repair():
             self.deployment.node_command(region, "bootstrap")
             return 0
-        region = self.choose_machines(whole_region=True)
+        region = region or self.choose_machines(whole_region=True)
         self.damage("rebuild", region, repair)
 
     def replace(self):
         """Destroys a member for good. The world replaces it at its next check."""
-        if self.spare:
-            self.damage("destroy", self.choose_machines(whole_region=True), None)
+        if self.spare and (region := self.choose_machines(whole_region=True)) != self.deployment.witness:
+            self.damage("destroy", region, None)
+
+    def strand(self):
+        """Cuts the primary off from the other sites for some writes, and then loses it. Only the witness can hand those writes over."""
+        deployment, nodes = self.deployment, self.serving_nodes()
+        shown = deployment.run(nodes[0], "failover-group", "show", GROUP, "--json") if nodes else None
+        primary = json.loads(shown.stdout).get("primary") if shown and shown.returncode == 0 else None
+        if primary in deployment.members and self.is_free(primary):
+            forth = set(itertools.product(deployment.nodes_of(primary), deployment.nodes_of(*(set(deployment.members) - {primary}))))
+            cut = Fault("cut", f"cut {primary} from the other sites", cuts=forth | {pair[::-1] for pair in forth})
+            self.begin(cut)
+            time.sleep(self.rng.uniform(1, 8))
+            self.rng.choice((self.kill, self.isolate, self.rebuild if deployment.n_nodes == 1 else self.kill))(primary)
+            self.end(cut)
 
     def replace_destroyed_member(self):
         (lost,), node = self.damaged, self.rng.choice(self.serving_nodes())

@@ -6,6 +6,8 @@ import dataclasses
 import random
 
 REGIONS = ("us-east-1", "us-west-2", "eu-west-1", "ap-south-1", "sa-east-1")
+WITNESS = "eu-north-1"
+WITNESS_SEEDS = 1_000_000  # every second block of this many seeds has a witness
 OPTIONS = {"automatic": ("--acks", "majority", "--automatic"), "majority": ("--acks", "majority"), "acks-1": ()}
 # The share of the worlds that have each workload, and each kind of fault.
 WORKLOADS = {"values": 1, "users": 0.75, "roles": 0.3, "shared_keys": 0.35, "local_keys": 0.5, "rotation": 0.25, "pages": 0.2, "feed": 0.2,
@@ -30,6 +32,7 @@ class Plan:
     takes_keys: bool  # the group owns the new KMS keys
     widens: bool  # the administrator widens the prefix to "app" while the faults strike
     has_ambushes: bool  # faults strike a region just after it has taken something over
+    witness: str | None = None
 
     @property
     def has_majority_acks(self):
@@ -44,8 +47,17 @@ def choose(seed: int, rng: random.Random) -> Plan:
     n_members = 3 if has_spare or rng.random() < 0.95 else rng.choice((4, 5))
     nodes = 3 if n_members == 3 and not has_spare and not {"restore", "rebuild"} & set(faults) and rng.random() < 0.1 else 1
     members = list(REGIONS[:n_members])
-    return Plan(members=members, spare=list(REGIONS[n_members:][:has_spare]), nodes=nodes,
+    plan = Plan(members=members, spare=list(REGIONS[n_members:][:has_spare]), nodes=nodes,
                 mode=rng.choices(list(OPTIONS), (8, 1, 1))[0], prefix=rng.choice(("app/", "app/", "")),
                 signing_region=rng.choice((members[0], *members)), balancer=rng.choice(("round-robin", "round-robin", "first-ready")),
                 delay=rng.choice((0.001, 0.01, 0.04)), workloads=workloads, faults=faults, n_steps=rng.randint(6, 14),
                 takes_keys=seed % 4 != 0, widens=seed % 5 == 0, has_ambushes=seed % 7 == 0)
+    return with_witness(plan, rng) if seed // WITNESS_SEEDS % 2 else plan
+
+
+def with_witness(plan: Plan, rng: random.Random) -> Plan:
+    """Replaces the last member by a witness. In most of these worlds the primary is lost while only the witness has its latest changes."""
+    members = plan.members[:-1]
+    return dataclasses.replace(plan, members=members, witness=WITNESS, mode=plan.mode if plan.has_majority_acks else "automatic",
+                               signing_region=plan.signing_region if plan.signing_region in members else members[0],
+                               faults=plan.faults + ["strand"] * rng.choice((0, 1, 2)))

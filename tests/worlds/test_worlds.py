@@ -4,6 +4,7 @@ import functools
 import pytest
 
 import known
+import plan
 import runs
 from machine import lacks
 from seed import IS_LONG, SEED
@@ -34,8 +35,10 @@ def test_a_seed_gives_the_same_trace_twice():
     assert runs.run_world(first.seed) == first
 
 
-def test_no_other_fault_appears():
-    seeds = range(SEED, SEED + (N_FRESH if IS_LONG else 4))
+@pytest.mark.parametrize("first", [SEED, SEED + plan.WITNESS_SEEDS], ids=["block", "next_block"])
+def test_no_other_fault_appears(first):
+    """One of the two blocks of seeds has a witness."""
+    seeds = range(first, first + (N_FRESH if IS_LONG else 4))
     print(f"seeds {seeds[0]} to {seeds[-1]}")
     world(seeds[0])
     assert [failure for result in runs.run_worlds(seeds[1:]) for failure in result.failures()] == []

@@ -60,7 +60,7 @@ def replicas(world):
     """Uses a secret outside the group. It has AWS's weaker promises, so it only adds load and crosses the group's paths."""
     if not world.plan.prefix:
         raise Abandoned
-    name, (primary, *others) = new_name("other/replicated"), world.rng.sample(world.plan.members, 3)
+    name, (primary, *others) = new_name("other/replicated"), world.rng.sample(world.plan.members, min(3, len(world.plan.members)))
     client = world.client.but(region=primary)
     client.call("CreateSecret", Name=name, SecretString="first", ClientRequestToken=token(),
                 AddReplicaRegions=[{"Region": region} for region in others])
@@ -119,7 +119,7 @@ def roles(world):
     session = Access(world, name)
     trust = policy("Allow", "sts:AssumeRole", **ANYBODY)
     session.call("iam:CreateRole", done_if=["EntityAlreadyExists"], RoleName=name, AssumeRolePolicyDocument=trust)
-    if session.n_tries > 1 and (world.plan.mode != "automatic" or len(world.plan.members) > 3):
+    if session.n_tries > 1 and (world.plan.mode != "automatic" or len(world.deployment.voters) > 3):
         raise Abandoned  # a minority may have another role of this name, and only a home that waits for a majority refuses its sessions
     session.call("iam:PutRolePolicy", RoleName=name, PolicyName="read", PolicyDocument=READ)
     session.grant("sts:AssumeRole", client=world.reader, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{name}", RoleSessionName="world")

@@ -41,7 +41,7 @@ class World:
         self.nemesis_rng = random.Random(seed)  # the faults of a seed hardly depend on how the product answers
         self.rng = random.Random(self.nemesis_rng.random())
         self.plan = plan.choose(seed, self.nemesis_rng)
-        self.lines, self.violations, self.facts, self.circumstances = [], [], [], {self.plan.mode}
+        self.lines, self.violations, self.facts, self.circumstances = [], [], [], {self.plan.mode, *["witness"] * bool(self.plan.witness)}
         self.writes = []  # the name of each acknowledged new value, with the times at which its write began and ended
         self.last_key_time = self.calm_since = None
         self.trace(str(self.plan))
@@ -86,7 +86,9 @@ class World:
             if fact.acknowledged_by in self.deployment.nodes_of(region) and fact.verified < fact.acknowledged:
                 fact.is_retired = True
 
-    def note_going_back(self, how, moment, is_alone):
+    def note_going_back(self, region, how, moment, is_alone):
+        if region == self.plan.witness:
+            return  # no known fault may explain what follows from this
         self.circumstances.add(how)
         if moment <= self.before_group:
             self.circumstances.add("before-group")
@@ -120,7 +122,7 @@ class World:
     def set_up(self):
         deployment = self.deployment
         deployment.start()
-        for node in deployment.nodes_of():
+        for node in deployment.nodes_of(*deployment.regions):
             self.spawn(self.balancer.check, node)
         time.sleep(3 if "restore" in self.plan.faults else 1)  # the regions take their first backups
         if "adopted" in self.plan.workloads:
@@ -134,7 +136,7 @@ class World:
         time.sleep(0.1)
         groups.command(deployment, deployment.members[0], "failover-group", "create", groups.GROUP, "--regions", ",".join(deployment.members),
                        *(["--prefix", self.plan.prefix] if self.plan.prefix else []), *plan.OPTIONS[self.plan.mode],
-                       "--take-keys" if self.plan.takes_keys else "--no-take-keys")
+                       "--take-keys" if self.plan.takes_keys else "--no-take-keys", *(["--witness", self.plan.witness] if self.plan.witness else []))
         reader = workloads.create_user(self, "reader")
         reader.call("CreateSecret", Name=CANARY, SecretString=VALUE_MARK, ClientRequestToken=token())
         reader.call("iam:PutUserPolicy", UserName="reader", PolicyName="assume", PolicyDocument=workloads.policy("Allow", "sts:AssumeRole"))
@@ -156,9 +158,10 @@ class World:
         checks.check_processes(self)
         if not checks.check_all(self):
             return
-        if len(nemesis.serving_nodes()) == len(self.deployment.members):
-            nemesis.damaged.clear()
-            self.calm_since = time.monotonic() if not nemesis.active else None
+        if nemesis.is_whole():
+            if checks.check_witness(self):
+                nemesis.damaged.clear()
+                self.calm_since = time.monotonic() if not nemesis.active else None
         elif nemesis.active == [fault for fault in nemesis.active if fault.undo is None]:
             if not nemesis.replace_destroyed_member():
                 self.report("replacement", "the commands that replace a lost member have failed")
