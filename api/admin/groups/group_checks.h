@@ -21,8 +21,7 @@ struct group_checks {
     uint64_t id; /* 0 for a new group */
     Redoubt__GroupConfig *config;
     const char *primary;
-    const char *newcomer; /* the member that is added to a group; NULL for a new group */
-    bool adds_witness;    /* every member is checked */
+    const char *newcomer; /* the full member that is added; NULL if every member is checked */
     bool adopts;          /* the group gets keys or a wider prefix, so every member is checked */
     char
         *new_keys[LIMIT_GROUP_NEW_KEYS]; /* the ids of this region's KMS keys that join the group */

@@ -497,7 +497,6 @@ static enum errc change_members(struct task *task, Redoubt__GroupConfig *config)
         return add_member(task, config, in->add_region);
     }
     if (in->add_witness[0] != '\0' && group_find_witness(config, in->add_witness) == NULL) {
-        checks->adds_witness = true;
         return group_witness_add(task, config, in->add_witness);
     }
     if (in->remove_witness[0] != '\0') {
@@ -551,7 +550,9 @@ static enum errc update_surveyed(struct task *task) {
     if (code != OK) {
         return code;
     }
-    return checks->newcomer != NULL || checks->adopts || checks->adds_witness
+    const bool adds_witness = checks->config->n_witnesses > group->config->n_witnesses;
+
+    return checks->newcomer != NULL || checks->adopts || adds_witness
                ? group_checks_run(task, commit_config)
                : commit_config(task);
 }
