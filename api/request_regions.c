@@ -61,7 +61,7 @@ bool confirmation_is_over(struct confirmation *confirmation, struct engine *engi
     const bool is_witnessed = atomic_load(&confirmation->is_witnessed);
 
     if (is_late && !is_witnessed) {
-        return true; /* a witness may still say otherwise */
+        return true; /* not final, because a witness's probe can still reveal a lost group */
     }
     struct view *view = view_new(engine);
     const bool has_heard = view != NULL && (regions == NULL || all_have_heard(view, regions));

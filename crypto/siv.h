@@ -8,12 +8,12 @@
 
 enum { SIV_KEY = 64, SIV_OVERHEAD = 16 };
 
-/* Writes plain.len + SIV_OVERHEAD bytes to `out`. Returns ERR_CRYPTO if `binding`, which is the
- * associated data, or `plain` is empty. */
+/* Encrypts `plain` into `out`, which needs plain.len + SIV_OVERHEAD bytes. `binding` is the
+ * associated data. Returns ERR_CRYPTO if either input is empty. */
 MUSTCHECK enum errc siv_seal(const uint8_t key[SIV_KEY], struct digest_piece binding,
                              struct digest_piece plain, uint8_t *out);
-/* Writes sealed.len - SIV_OVERHEAD bytes to `out`. Returns ERR_CRYPTO unless `sealed` was made with
- * this key and this binding. */
+/* Decrypts `sealed` into `out`, which needs sealed.len - SIV_OVERHEAD bytes. Returns ERR_CRYPTO if
+ * the ciphertext was changed, or was created with another key or binding. */
 MUSTCHECK enum errc siv_open(const uint8_t key[SIV_KEY], struct digest_piece binding,
                              struct digest_piece sealed, uint8_t *out);
 

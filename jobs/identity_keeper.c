@@ -280,7 +280,7 @@ static bool create_group(const struct round *round) {
 /* --- The key for witnesses --- */
 
 /* A home that was rebuilt must get its key back, and not create a second one. Outside a group, it
- * therefore needs a peer's word that it is still the home. */
+ * therefore asks a peer whether it is still the home. */
 static bool is_true_home(const struct round *round) {
     const struct service *service = round->service;
     char after[LIMIT_REGION_NAME + 1] = "", peer[LIMIT_REGION_NAME + 1];

@@ -5,7 +5,7 @@
 
 #include "cluster/scheduler/job.h"
 
-/* Returns true if this region knows a witness, and its identities have no such key. */
+/* Returns true if a witness is registered in this region, but the key does not exist yet. */
 bool witness_key_is_missing(const struct job_host *host);
 /* Only the home of the identities may call this function. It never replaces a key. */
 void witness_key_create(struct job *job);

@@ -18,7 +18,7 @@
 
 struct peer_regions;
 
-/* The addresses of a witness begin with this text, in the configuration and in the state. */
+/* This prefix marks a list of addresses as a witness's, in [peers] and in stored records. */
 #define WITNESS_PREFIX "witness@"
 
 /* Returns the addresses without WITNESS_PREFIX. */

@@ -171,7 +171,7 @@ Redoubt__GroupReport *witness_report_seal(struct witness_seal *seal,
     copy->self->epoch = prove_epoch(seal, SEAL_PROMISE, report->self->epoch);
     copy->self->promised = prove_epoch(seal, SEAL_PROMISE, report->self->promised);
     copy->declined = prove_epoch(seal, SEAL_DECLINED, report->declined);
-    /* These two are positions in the witness's own log, and come from the witness. */
+    /* Both cursors were read from the witness's own pages, so they reveal nothing to it. */
     copy->self->suspects_cursor = report->self->suspects_cursor;
     copy->self->staged = report->self->staged;
     if (report->config != NULL) {

@@ -132,7 +132,7 @@ static ProtobufCBinaryData encrypt_bytes(struct witness_seal *seal, struct bindi
                : nothing;
 }
 
-/* A zero follows the result. */
+/* The result is followed by a zero byte, so that a decrypted name is a C string. */
 static ProtobufCBinaryData decrypt_bytes(struct witness_seal *seal, struct binding binding,
                                          struct digest_piece sealed) {
     const struct digest_piece bound = {binding.bytes, sizeof(binding.bytes)};

@@ -15,8 +15,9 @@
 struct witness_seal {
     uint8_t cipher_key[SIV_KEY], mac_key[DIGEST_SIZE];
     struct arena arena;
-    /* The first error. ERR_RESOURCE_NOT_FOUND means that this region lacks the key, and ERR_CRYPTO
-     * that the witness has sent something that no full member has sealed. */
+    /* The first error of any call with this seal. ERR_RESOURCE_NOT_FOUND means that this region
+     * lacks the key, and ERR_CRYPTO that the witness has sent something that no full member has
+     * sealed. */
     enum errc code;
 };
 
@@ -48,7 +49,8 @@ const char *witness_seal_failure(enum errc code);
 void *witness_alloc(struct witness_seal *seal, size_t size);
 void *witness_message_new(struct witness_seal *seal, const ProtobufCMessageDescriptor *descriptor);
 
-/* A name always has the same hidden form. Both functions pass NULL through. */
+/* These functions encrypt and decrypt a name. The encryption is deterministic, so that a witness
+ * can use the result as a key. Both return NULL for NULL. */
 char *witness_hide_name(struct witness_seal *seal, const char *name);
 char *witness_reveal_name(struct witness_seal *seal, const char *hidden);
 

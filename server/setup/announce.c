@@ -61,7 +61,7 @@ void announce_to_peers(const struct config *config, const json_t *peers, const j
     json_array_foreach(peers, i, peer) {
         const char *name = member_text(peer, "name");
         struct err why;
-        /* A witness needs to know only the regions that can be full members of its groups. */
+        /* A witness is not told about isolated regions or other witnesses: it never calls them. */
         const bool is_needed = !member_bool(peer, "witness") || option[0] == '\0';
 
         if (is_needed && announce_is_for(peer) && introduce(config, peer, request, &why) != OK) {

@@ -28,7 +28,7 @@ static inline bool config_is_of_identities(const Redoubt__GroupConfig *config) {
     return config->has_model;
 }
 
-/* Returns true for the configuration that a witness keeps. */
+/* Returns true if `config` is a witness's copy, which has most fields only in encrypted form. */
 static inline bool config_is_sealed(const Redoubt__GroupConfig *config) {
     return config->has_sealed;
 }

@@ -544,7 +544,8 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
     }
 }
 
-/* The home creates the key for witnesses within a second of learning of the first one. */
+/* Waits briefly for the encryption key for witnesses. The home of the identities creates that key
+ * only after the first witness has been registered, so it may still be on its way. */
 static enum errc check_when_ready(struct task *task) {
     struct group_checks *checks = task->work;
     struct member_check *check = checks->here;

@@ -42,7 +42,8 @@ bool group_options_are_used(const Redoubt__GroupConfig *config);
 MUSTCHECK enum errc group_options_apply(const struct group_options_in *in, struct arena *arena,
                                         Redoubt__GroupConfig *config, struct err *err);
 
-/* Returns true if the options that have given `wanted` have also created the group `stored`. */
+/* Returns true if a request to create the group `wanted` only repeats the request that has created
+ * `stored`. Fields that the server fills in, such as the version, are ignored. */
 bool group_options_repeat(struct arena *arena, Redoubt__GroupConfig wanted,
                           const Redoubt__GroupConfig *stored);
 
