@@ -44,7 +44,10 @@ class Prometheus:
                             (SHIPPED / "prometheus.yml").read_text())
         assert n == 1
         (folder / "prometheus.yml").write_text(shorten(config))
-        (folder / "alerts.yml").write_text(shorten((SHIPPED / "alerts.yml").read_text()))
+        # The nodes share the disk of this machine, which may have less than a tenth left. A unit test of the rules covers that threshold.
+        rules, n = re.subn(r"redoubt_disk_size_bytes / 10\b", "0", (SHIPPED / "alerts.yml").read_text())
+        assert n == 1
+        (folder / "alerts.yml").write_text(shorten(rules))
         (folder / "targets.json").write_text("[]")
         self.port, self.began = free_base_port(1), time.time()
         with open(folder / "log", "wb") as log:
