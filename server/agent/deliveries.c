@@ -26,9 +26,10 @@ struct deliveries {
     /* {UNIT: {"invocation", "served_ms", "serial", "due_ms", "suspect", "failures",
      *         "credentials": {NAME: {"digest", "created_ms", "followed"}}}} */
     json_t *units;
-    /* {UNIT: {"until_ms", "stopped", "started", "values": {NAME: {"bytes", "created_ms"}}}}, with
-     * the invocations before and after the restart. This object is never saved, and the JSON
-     * library's memory is wiped when it is freed. */
+    /* {UNIT: {"until_ms", "repeat_ms", "stopped", "started",
+     *         "values": {NAME: {"bytes", "created_ms"}}}}
+     * "stopped" and "started" are the invocations before and after the restart. This object is
+     * never saved, and the JSON library's memory is wiped when it is freed. */
     json_t *reserved;
     int64_t serial;
 };
@@ -431,10 +432,18 @@ void deliveries_repeat(struct deliveries *deliveries, const struct unit_check *c
     unlock(deliveries);
 }
 
-bool deliveries_reserve(struct deliveries *deliveries, const struct unit_check *check) {
-    AUTO(json_text_release) json_t *reservation = MEMBERS("stopped", check->invocation);
-    bool is_current;
+static bool is_pending(const json_t *former, const json_t *reservation) {
+    return now_ms() < member_int(former, "repeat_ms") && member_get(former, "started") == NULL &&
+           strcmp(member_text(former, "stopped"), member_text(reservation, "stopped")) == 0 &&
+           json_equal(member_get(former, "values"), member_get(reservation, "values")) != 0;
+}
 
+bool deliveries_reserve(struct deliveries *deliveries, const struct unit_check *check,
+                        uint64_t wait_ms) {
+    AUTO(json_text_release) json_t *reservation = MEMBERS("stopped", check->invocation);
+    bool is_reserved = false;
+
+    member_set(reservation, "repeat_ms", json_integer(now_ms() + (int64_t)wait_ms));
     member_set(reservation, "until_ms", json_integer(now_ms() + DELIVERIES_RESERVE_MS));
     for (size_t i = 0; i < check->n_credentials; i++) {
         const struct credential_value *current = &check->credentials[i].current;
@@ -445,13 +454,17 @@ bool deliveries_reserve(struct deliveries *deliveries, const struct unit_check *
                    json_stringn_nocheck((const char *)current->bytes.data, current->bytes.len));
     }
     lock(deliveries);
-    is_current = checked_unit(deliveries, check) != NULL;
-    if (is_current) {
-        member_set(deliveries->reserved, check->unit, reservation);
-        reservation = NULL;
+    json_t *unit = checked_unit(deliveries, check);
+    const json_t *former = json_object_get(deliveries->reserved, check->unit);
+
+    if (unit != NULL && is_pending(former, reservation)) {
+        schedule(deliveries, unit, member_int(former, "repeat_ms"));
+    } else if (unit != NULL) {
+        member_set(deliveries->reserved, check->unit, json_incref(reservation));
+        is_reserved = true;
     }
     unlock(deliveries);
-    return is_current;
+    return is_reserved;
 }
 
 void deliveries_release(struct deliveries *deliveries, const struct unit_check *check) {

@@ -87,8 +87,10 @@ void deliveries_forget(struct deliveries *deliveries, const struct unit_check *c
 void deliveries_repeat(struct deliveries *deliveries, const struct unit_check *check,
                        uint64_t wait_ms, unsigned n_failures);
 /* Keeps all current values in memory for the unit's next start, which then needs no server. Returns
- * false if the check is outdated. */
-bool deliveries_reserve(struct deliveries *deliveries, const struct unit_check *check);
+ * false if the check is outdated, or if the restart for the same values was requested less than
+ * that request's `wait_ms` ago. */
+bool deliveries_reserve(struct deliveries *deliveries, const struct unit_check *check,
+                        uint64_t wait_ms);
 /* Undoes deliveries_reserve. */
 void deliveries_release(struct deliveries *deliveries, const struct unit_check *check);
 

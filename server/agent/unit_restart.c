@@ -89,7 +89,7 @@ static enum errc restart(struct unit_restarter *restarter, const struct unit_che
                          const struct unit_state *state, const char *changed, struct err *err) {
     enum errc code;
 
-    if (!deliveries_reserve(restarter->deliveries, check)) {
+    if (!deliveries_reserve(restarter->deliveries, check, recheck_ms(check, state))) {
         return OK;
     }
     agent_report(LOG_LEVEL_INFO, check->unit, "Restarting %s, because %s has changed.", check->unit,

@@ -354,3 +354,14 @@ def test_a_lagging_replica_restarts_nothing_and_a_promoted_one_is_followed():
             west.put_secret_value(SecretId="both", SecretString="3")
             eventually(lambda: agent.restarts("web.service"), 90)
             assert agent.load("web.service", "both") == [b"3"]
+
+
+def test_a_restart_is_requested_once_for_one_value(agent, api):
+    api.create_secret(Name="once", SecretString="1")
+    agent.load("slow.service", "once")
+    api.put_secret_value(SecretId="once", SecretString="2")
+    eventually(lambda: agent.restarts("slow.service"))
+    agent.settle(api)  # a new watch makes the agent check the unit again, which is still stopping
+    assert agent.restarts("slow.service") == 1
+    api.put_secret_value(SecretId="once", SecretString="3")
+    eventually(lambda: agent.restarts("slow.service") == 2)
