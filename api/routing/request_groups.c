@@ -172,24 +172,30 @@ static bool has_status(const struct buf *response, const char *status) {
            memcmp(response->data + strlen(version), status, strlen(status)) == 0;
 }
 
-/* This region has verified the signature, so the other region's clock must be wrong. */
-static bool refuses_signature(const struct buf *response) {
-    static const char type[] = "InvalidSignatureException";
-
+static bool is_refusal_with(const struct buf *response, const char *text) {
     return !has_status(response, "200") &&
-           memmem(response->data, response->len, type, strlen(type)) != NULL;
+           memmem(response->data, response->len, text, strlen(text)) != NULL;
 }
 
-/* A request that this region has refused gets that refusal if the signed region is down. */
+static bool refuses_time(const struct buf *response) {
+    return is_refusal_with(response, "Signature expired: ") ||
+           is_refusal_with(response, "Signature not yet current: ");
+}
+
+/* A request that this region has refused gets that refusal if the signed region is down, or has not
+ * looked at the credentials because of its clock. If this region has verified the signature, the
+ * other region's refusal of it must also come from a wrong clock. */
 bool request_member_is_silent(const struct request *request) {
     const struct peer_call *call = request->call;
 
     if (request->route.kind == ROUTE_REGION_OR_HERE) {
         return call->code != OK || call->status != 200 || has_status(&call->response, "503") ||
-               refuses_signature(&call->response);
+               is_refusal_with(&call->response, "InvalidSignatureException");
     }
     return request->route.kind == ROUTE_REGION && request->signed_region != NULL &&
-           !request->is_decoded && call->code == ERR_REGION_UNREACHABLE && call->is_unsent;
+           !request->is_decoded &&
+           (call->code == OK ? refuses_time(&call->response)
+                             : call->code == ERR_REGION_UNREACHABLE && call->is_unsent);
 }
 
 enum step_result request_stand_in(struct request *request) {

@@ -298,6 +298,14 @@ def test_a_primary_whose_clock_both_other_members_outvote_is_replaced():
         expect_failover(cluster, WEST, "unable")
 
 
+def test_the_wrong_clock_of_the_signed_region_does_not_hide_a_refusal():
+    with deployment_with_clocks() as (cluster, clocks):
+        clocks[EAST].move(-3600)
+        stranger = cluster.client(EAST, via=WEST, access_key="AKIA" + "A" * 16, secret_key="unknown")
+        with pytest.raises(botocore.exceptions.ClientError, match="UnrecognizedClientException"):
+            stranger.get_secret_value(SecretId=NAME)
+
+
 def test_clock_jumps_neither_cause_nor_delay_a_failover():
     with deployment_with_clocks() as (cluster, clocks):
         # Two clocks that agree outvote the primary's clock only if they differ from it by more than 15 minutes.
