@@ -49,14 +49,25 @@ static uint64_t answered_time(const struct group_scene *scene, const struct grou
     return other->contact.answered_ms;
 }
 
-/* Release 0.3.0 has no opinion about a group without --automatic, so any answer of it counts. */
+/* Release 0.3.0 has no opinion about a group without --automatic. Its reports lack `owns_keys`. */
+static bool may_lack_opinion(const struct group_scene *scene, const char *region) {
+    const Redoubt__GroupPeer *peer = group_peer(scene->log, region);
+
+    return !scene->group->config->is_automatic && peer != NULL && !peer->has_owns_keys;
+}
+
+/* A member that has lost the group or its promises may have voted for a newer primary. */
 static uint64_t support_time(const struct group_scene *scene, const struct group_sighting *other,
                              uint64_t time_ms) {
+    const Redoubt__GroupOpinion *opinion = other->opinion;
+    const bool needs_votes = scene->group->config->acks_majority;
+
     if (other->is_absent) {
-        return other->contact.answered_ms;
+        return !needs_votes || may_lack_opinion(scene, other->region) ? other->contact.answered_ms
+                                                                      : 0;
     }
-    return other->opinion != NULL &&
-                   group_epochs_share_reign(other->opinion->promised, scene->group->promised)
+    return opinion != NULL && !(needs_votes && opinion->doubts_promises) &&
+                   group_epochs_share_reign(opinion->promised, scene->group->promised)
                ? time_ms
                : 0;
 }
@@ -196,6 +207,7 @@ struct group_verdict group_currency_evaluate(struct currency_watch *watch,
     } else if (primary != NULL && primary->opinion != NULL) {
         follow(watch, scene, primary);
     }
+    FIELD_SET(opinion, doubts_promises, !group_knows_promises(group, scene->log));
     FIELD_SET(opinion, misses_primary, !is_within(scene, watch->served_ms, HEALTH_FRESH_MS));
     if (majority_misses_primary(scene, opinion) &&
         is_within(scene, later(watch->served_ms, watch->began_ms), CURRENCY_FAILOVER_MS)) {

@@ -22,7 +22,7 @@ from cluster import BINARY, Cluster, eventually
 from groups import EAST, EUROPE, GROUP, WEST
 from test_group_automatic import NAME, both_ways, links, write
 from test_group_automatic import deployment as new_deployment
-from test_group_home import IDENTITIES, settle
+from test_group_home import IDENTITIES, rebuild, settle
 from timing import within
 
 BEHIND = "x-redoubt-behind-ms"
@@ -218,6 +218,21 @@ def test_a_minority_around_the_primary_is_not_current():
             eventually(lambda: not current_nodes(cluster, EAST, WEST), every=0.1)
         time.sleep(10)
         cluster.client(EAST, via=WEST).put_secret_value(SecretId=NAME, SecretString="--acks 1 needs no majority")
+
+
+def test_a_rebuilt_member_does_not_keep_a_deposed_primary_current():
+    with deployment() as cluster:
+        cut_off(cluster, EAST)
+        eventually(lambda: groups.show(cluster, WEST)["primary"] == WEST, every=0.2)
+        write(cluster, WEST)
+        cluster.kill(WEST)
+        time.sleep(10)  # a member stays current for this long while a majority misses the primary
+        rebuild(cluster, EUROPE)
+        cluster.start(EUROPE, wait=False)
+        cluster.spoil({EAST: []})
+        for _ in range(100):
+            assert not is_current(cluster, EAST)
+            time.sleep(0.1)
 
 
 def test_a_member_that_lacks_changes_is_not_current():
