@@ -45,6 +45,7 @@
 #include "api/access/policy_cache.h"
 #include "api/http/http_server.h"
 #include "api/operations/op.h"
+#include "api/shared_settings.h"
 #include "api/throttle.h"
 #include "audit/trail.h"
 #include "cluster/raft/node.h"
@@ -97,8 +98,8 @@ struct service {
     const char *identity_home;           /* the home region; NULL: identities are not shared */
     bool is_witness;                     /* the node has no API and no identities */
     struct signing_cache *signing_cache; /* caches signing keys of IAM access keys */
-    struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
-    struct sign_in_calls *sign_ins;      /* NULL: no provider has the code flow */
+    struct web_providers *_Atomic web_providers; /* the trusted OIDC providers, or NULL */
+    struct sign_in_calls *_Atomic sign_ins;      /* NULL: no provider has the code flow */
     struct vitals vitals;
     struct currency *currency; /* NULL: the region always counts as current */
     struct peer_client *peers;
@@ -127,15 +128,20 @@ struct service {
     struct used_keys *used_keys;        /* collects the uses of access keys; may be NULL */
     struct functions *functions;        /* the rotation functions; NULL: none can be called */
     struct event_hook *rotation_events; /* receives rotation events; may be NULL */
-    struct backup_manager *backups;     /* may be NULL */
-    const struct telemetry *telemetry;  /* may be NULL */
+    struct backup_manager *_Atomic backups;    /* may be NULL */
+    const struct telemetry *telemetry;         /* may be NULL */
     const struct op *const *_Atomic admin_ops; /* NULL while signed administration is off */
     struct watched_reads *watched_reads;       /* NULL: every signed read is audited */
     struct console_links *console_links;       /* NULL: the node issues no console links */
     const char *_Atomic administrators;        /* the administering accounts, as "A, B" */
     const char *_Atomic peer_ca;               /* the path of the deployment's CA certificate */
-    const char *peer_ca_key; /* the path of the CA's key; NULL: this node signs no certificates */
-    const char *api_url;     /* at which clients reach this node; may be NULL */
+    const char *_Atomic tls_names;             /* [api] tls_names, or NULL */
+    const char *_Atomic private_networks;      /* [rotation] private_networks */
+    setting_check_fn *check_setting;           /* NULL: the node stores no settings */
+    struct settings_board *settings;           /* may be NULL */
+    const char
+        *_Atomic peer_ca_key; /* the path of the CA's key; NULL: this node signs no certificates */
+    const char *api_url;      /* at which clients reach this node; may be NULL */
     /* This member may be NULL only if no group needs a majority. */
     struct group_monitor *group_monitor;
     struct watch_hub *watch_hub; /* keeps the waiting requests of the change feed */

@@ -9,7 +9,6 @@
 enum { IDLE_MS = 3600 * 1000 };
 
 struct sign_in_calls {
-    struct web_providers *providers;
     struct ticker threads[SIGN_IN_THREADS];
     atomic_bool is_stopping; /* changes under the lock */
     pthread_mutex_t lock;
@@ -55,9 +54,9 @@ static enum errc perform(struct sign_in_calls *calls, struct sign_in_call *call)
         return ERR_BUSY;
     }
     return call->flow.code == NULL
-               ? code_flow_discover(calls->providers, call->flow.provider, &calls->is_stopping,
+               ? code_flow_discover(call->providers, call->flow.provider, &calls->is_stopping,
                                     &call->endpoints, &call->err)
-               : code_flow_redeem(calls->providers, &call->flow, &calls->is_stopping, &call->claims,
+               : code_flow_redeem(call->providers, &call->flow, &calls->is_stopping, &call->claims,
                                   &call->err);
 }
 
@@ -70,13 +69,12 @@ static uint64_t serve(void *arg) {
     return IDLE_MS;
 }
 
-struct sign_in_calls *sign_in_calls_new(struct web_providers *providers) {
+struct sign_in_calls *sign_in_calls_new(void) {
     struct sign_in_calls *calls = calloc(1, sizeof(*calls));
 
     if (calls == NULL) {
         return NULL;
     }
-    calls->providers = providers;
     CHECK(pthread_mutex_init(&calls->lock, NULL) == 0);
     for (size_t i = 0; i < SIGN_IN_THREADS; i++) {
         ticker_start(&calls->threads[i], "sign-in", IDLE_MS, serve, calls);

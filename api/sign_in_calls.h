@@ -14,8 +14,9 @@ enum {
 };
 
 struct sign_in_call {
-    struct code_flow flow;          /* if flow.code is NULL, the call only discovers `endpoints` */
-    char client[LIMIT_ACCOUNT + 1]; /* see throttle_payer */
+    struct web_providers *providers; /* borrowed; flow.provider is one of them */
+    struct code_flow flow;           /* if flow.code is NULL, the call only discovers `endpoints` */
+    char client[LIMIT_ACCOUNT + 1];  /* see throttle_payer */
     void (*done_cb)(struct sign_in_call *call); /* runs once, on any thread */
     void *arg;
 
@@ -31,8 +32,8 @@ struct sign_in_call {
 
 struct sign_in_calls;
 
-/* Starts the threads, and borrows `providers`. Returns owned, or NULL without memory. */
-struct sign_in_calls *sign_in_calls_new(struct web_providers *providers);
+/* Starts the threads. Returns owned, or NULL without memory. */
+struct sign_in_calls *sign_in_calls_new(void);
 /* Borrows `call` until its callback runs. After ERR_BUSY or ERR_UNAVAILABLE it never runs. */
 MUSTCHECK enum errc sign_in_calls_submit(struct sign_in_calls *calls, struct sign_in_call *call);
 /* Cancels all calls and refuses new ones. It does not wait. Accepts NULL. */

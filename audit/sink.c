@@ -263,9 +263,9 @@ struct sink *sink_new(const struct sink_kind *kind, void *self, const struct sin
     return sink;
 }
 
-void sink_be_alone(struct sink *sink) {
+void sink_set_alone(struct sink *sink, bool is_alone) {
     CHECK(pthread_mutex_lock(&sink->lock) == 0);
-    sink->is_alone = true;
+    sink->is_alone = is_alone;
     CHECK(pthread_mutex_unlock(&sink->lock) == 0);
 }
 
@@ -313,11 +313,11 @@ void sink_close(struct sink *sink, const struct timespec *until) {
         drop_first(sink);
     }
     atomic_store(&sink->is_failing, true);
+    buf_fini(&sink->turn);
+    sink->kind->free(sink->self);
 }
 
 void sink_free(struct sink *sink) {
-    buf_fini(&sink->turn);
-    sink->kind->free(sink->self);
     CHECK(pthread_cond_destroy(&sink->news) == 0);
     CHECK(pthread_mutex_destroy(&sink->lock) == 0);
     free(sink);

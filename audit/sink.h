@@ -19,8 +19,8 @@
 
 struct sink;
 
-/* What one kind of sink does. On the sink's thread, or on the one that pushes (sink_be_alone),
- * never on both; `free` on any. */
+/* The functions of one kind of sink. They run on the sink's thread, or on the one that pushes
+ * (sink_set_alone), but never on both. Any thread may call `free`. */
 struct sink_kind {
     const char *name;
     unsigned place; /* METRIC_SINK_... */
@@ -43,9 +43,9 @@ struct sink_owner {
 
 /* Takes `self`, also when it fails. Starts the thread. NULL without memory. */
 struct sink *sink_new(const struct sink_kind *kind, void *self, const struct sink_owner *owner);
-/* There is no other that would wait for it: what can be written at once is, by who pushes. Before
- * the first batch. */
-void sink_be_alone(struct sink *sink);
+/* There is no other that would wait for it: what can be written at once is, by who pushes. Turn
+ * this on only before the first batch. */
+void sink_set_alone(struct sink *sink, bool is_alone);
 /* Holds the batch as long as it needs it. One thread at a time. */
 void sink_push(struct sink *sink, struct batch *batch);
 /* Whether a batch that comes now is likely to be taken at once. */

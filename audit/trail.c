@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/pause.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,15 +19,24 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { DATA_MAX = 512, NOTICE_MAX = 4096 };
+enum { DATA_MAX = 512, NOTICE_MAX = 4096, RETIRED_MAX = 1000 };
+
+/* A replaced sink is kept, because trail_is_working may still be reading it. */
+struct retired_sink {
+    struct retired_sink *next;
+    struct sink *sink;
+    bool is_closed;
+};
 
 struct trail {
     struct trail_options options;
     struct sink_owner owner;
     struct signer *signer;
-    struct sink *sinks[BATCH_SINKS];
-    unsigned n_sinks;
-    bool is_quick; /* a write is a copy into the system's memory, as a rule */
+    /* By METRIC_SINK_...; NULL if there is no such sink. The slots change under `lock`. */
+    struct sink *_Atomic sinks[BATCH_SINKS];
+    char *places[BATCH_SINKS];    /* owned; the address of each sink but the file, or NULL */
+    struct retired_sink *retired; /* owned */
+    size_t n_retired;
     pthread_t thread;
     bool has_thread;
     bool is_closed; /* its sinks are */
@@ -35,7 +45,9 @@ struct trail {
     pthread_cond_t news;
     struct message *first, **last; /* entries that wait for a writer */
     size_t n_waiting;
+    bool is_quick; /* a write is a copy into the system's memory, as a rule */
     bool has_writer;
+    uint64_t n_turns; /* counts the writers that have finished */
     bool is_stopping;
 
     struct chain chain; /* the writer's */
@@ -43,6 +55,16 @@ struct trail {
     int head_fd;
     uint64_t head; /* sequence that it holds */
 };
+
+static unsigned list_sinks(const struct trail *trail, struct sink *out[BATCH_SINKS]) {
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < BATCH_SINKS; i++) {
+        out[n] = trail->sinks[i];
+        n += out[n] != NULL ? 1 : 0;
+    }
+    return n;
+}
 
 /* ---- The head ---- */
 
@@ -108,7 +130,9 @@ static size_t expected_size(struct message *messages) {
 /* One batch out of the first messages; returns the others. */
 static struct message *write_batch(struct trail *trail, struct message *messages) {
     const struct chain before = trail->chain;
-    struct batch *batch = batch_new(trail->n_sinks);
+    struct sink *sinks[BATCH_SINKS];
+    const unsigned n_sinks = list_sinks(trail, sinks);
+    struct batch *batch = batch_new(n_sinks);
     struct message *last = messages, *rest;
     bool is_full = batch == NULL;
 
@@ -134,8 +158,8 @@ static struct message *write_batch(struct trail *trail, struct message *messages
         batch->arg = trail;
         metric_add(METRIC_AUDIT_RECORDS, (int64_t)(trail->chain.sequence - before.sequence));
         metric_observe(METRIC_AUDIT_BATCH, trail->chain.sequence - before.sequence);
-        for (unsigned i = 0; i < trail->n_sinks; i++) {
-            sink_push(trail->sinks[i], batch);
+        for (unsigned i = 0; i < n_sinks; i++) {
+            sink_push(sinks[i], batch);
         }
     }
     if (batch != NULL) {
@@ -158,6 +182,7 @@ static void write_waiting(struct trail *trail) {
     }
     CHECK(pthread_mutex_lock(&trail->lock) == 0);
     trail->has_writer = false;
+    trail->n_turns++;
 }
 
 static bool is_due(const struct trail *trail) {
@@ -263,9 +288,20 @@ static void on_file_lost(void *arg) {
     tell_notice(arg, NOTICE_LOST_FILE, "\"sink\":\"file\"");
 }
 
+void trail_note_renewal(struct trail *trail, const char *certificate) {
+    char data[DATA_MAX];
+
+    if (trail != NULL) {
+        (void)snprintf(data, sizeof(data), "\"certificate\":\"%s\"", certificate);
+        tell_notice(trail, NOTICE_RENEWED, data);
+    }
+}
+
 bool trail_is_working(const struct trail *trail) {
-    for (unsigned i = 0; i < trail->n_sinks; i++) {
-        if (sink_is_working(trail->sinks[i])) {
+    for (unsigned i = 0; i < BATCH_SINKS; i++) {
+        struct sink *sink = trail->sinks[i];
+
+        if (sink != NULL && sink_is_working(sink)) {
             return true;
         }
     }
@@ -273,18 +309,109 @@ bool trail_is_working(const struct trail *trail) {
 }
 
 void trail_reopen(struct trail *trail) {
-    for (unsigned i = 0; i < trail->n_sinks; i++) {
-        sink_reopen(trail->sinks[i]);
+    struct sink *sinks[BATCH_SINKS];
+
+    for (unsigned i = list_sinks(trail, sinks); i-- > 0;) {
+        sink_reopen(sinks[i]);
     }
 }
 
 /* ---- Life ---- */
 
-static enum errc add_sink(struct trail *trail, struct sink *sink) {
-    if (sink == NULL) {
+/* Returns once no writer can have the sinks from before the call. Returns false if a write hangs.
+ */
+static bool outlast_writer(struct trail *trail) {
+    CHECK(pthread_mutex_lock(&trail->lock) == 0);
+    const uint64_t n_turns = trail->n_turns;
+
+    for (int ms = 0; trail->has_writer && trail->n_turns == n_turns && ms < LIMIT_AUDIT_WAIT_MS;
+         ms++) {
+        CHECK(pthread_mutex_unlock(&trail->lock) == 0);
+        pause_for(1, NULL);
+        CHECK(pthread_mutex_lock(&trail->lock) == 0);
+    }
+    const bool is_over = !trail->has_writer || trail->n_turns != n_turns;
+
+    CHECK(pthread_mutex_unlock(&trail->lock) == 0);
+    return is_over;
+}
+
+static struct timespec closing_time(void) {
+    struct timespec until;
+
+    CHECK(clock_gettime(CLOCK_MONOTONIC, &until) == 0);
+    until.tv_sec += LIMIT_AUDIT_WAIT_MS / 1000;
+    return until;
+}
+
+static void close_retired(struct retired_sink *retired) {
+    const struct timespec until = closing_time();
+
+    if (!retired->is_closed) {
+        sink_finish(retired->sink);
+        sink_close(retired->sink, &until);
+        retired->is_closed = true;
+    }
+}
+
+/* Takes `sink`, which may be NULL. The former sink gets a moment to send what it has queued. */
+static void replace_sink(struct trail *trail, unsigned slot, struct sink *sink, const char *place) {
+    struct sink *former = trail->sinks[slot], *file = trail->sinks[METRIC_SINK_FILE];
+
+    if (sink != NULL && file != NULL) {
+        sink_set_alone(file, false);
+    }
+    CHECK(pthread_mutex_lock(&trail->lock) == 0);
+    trail->is_quick = trail->is_quick && sink == NULL;
+    trail->sinks[slot] = sink;
+    CHECK(pthread_mutex_unlock(&trail->lock) == 0);
+    free(trail->places[slot]);
+    trail->places[slot] = place != NULL ? strdup(place) : NULL;
+    if (former == NULL) {
+        return;
+    }
+    struct retired_sink *retired = malloc(sizeof(*retired));
+
+    CHECK(retired != NULL);
+    *retired = (struct retired_sink){.next = trail->retired, .sink = former};
+    trail->retired = retired;
+    trail->n_retired++;
+    if (outlast_writer(trail)) {
+        close_retired(retired);
+    }
+}
+
+/* New sinks come first, so that the trail is never without one. */
+static enum errc set_sinks(struct trail *trail, const char *syslog, const char *http,
+                           struct err *err) {
+    const char *const places[BATCH_SINKS] = {
+        [METRIC_SINK_SYSLOG] = syslog, [METRIC_SINK_HTTP] = http};
+
+    if (trail->sinks[METRIC_SINK_FILE] == NULL && syslog == NULL && http == NULL) {
+        return err_set(err, ERR_INVALID_PARAMETER, "the audit trail has no sink");
+    }
+    if ((syslog != NULL && syslog_place_check(syslog, err) != OK) ||
+        (http != NULL && http_sink_check(http, err) != OK)) {
         return ERR_INVALID_PARAMETER;
     }
-    trail->sinks[trail->n_sinks++] = sink;
+    for (unsigned i = 0; i < BATCH_SINKS; i++) {
+        if (places[i] == NULL ||
+            (trail->places[i] != NULL && strcmp(places[i], trail->places[i]) == 0)) {
+            continue;
+        }
+        struct sink *sink = (i == METRIC_SINK_HTTP ? http_sink_new : syslog_sink_new)(
+            places[i], &trail->owner, err);
+
+        if (sink == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        replace_sink(trail, i, sink, places[i]);
+    }
+    for (unsigned i = 0; i < BATCH_SINKS; i++) {
+        if (i != METRIC_SINK_FILE && places[i] == NULL) {
+            replace_sink(trail, i, NULL, NULL);
+        }
+    }
     return OK;
 }
 
@@ -296,24 +423,18 @@ static enum errc add_sinks(struct trail *trail, struct err *err) {
                                            .sync = options->sync,
                                            .lost_cb = on_file_lost,
                                            .arg = trail};
-    enum errc code = OK;
 
     if (options->file != NULL) {
-        code = add_sink(trail, file_sink_new(&file, &trail->owner, err));
-    }
-    if (code == OK && options->syslog != NULL) {
-        code = add_sink(trail, syslog_sink_new(options->syslog, &trail->owner, err));
-    }
-    if (code == OK && options->http != NULL) {
-        code = add_sink(trail, http_sink_new(options->http, &trail->owner, err));
-    }
-    if (code == OK && trail->n_sinks == 1 && options->file != NULL) {
-        sink_be_alone(trail->sinks[0]);
+        struct sink *sink = file_sink_new(&file, &trail->owner, err);
+
+        if (sink == NULL) {
+            return ERR_INVALID_PARAMETER;
+        }
+        sink_set_alone(sink, true);
+        trail->sinks[METRIC_SINK_FILE] = sink;
         trail->is_quick = !options->sync;
     }
-    return code == OK && trail->n_sinks == 0
-               ? err_set(err, ERR_INVALID_PARAMETER, "the audit trail has no sink")
-               : code;
+    return set_sinks(trail, options->syslog, options->http, err);
 }
 
 /* Where the chain goes on: behind whatever is known to be written. *ret_cut: the last record that
@@ -366,6 +487,23 @@ static void tell_start(struct trail *trail, uint64_t from, uint64_t cut) {
     tell_notice(trail, NOTICE_STARTED, data);
 }
 
+/* A new sink needs the public key, which only the record of a start has. */
+enum errc trail_set_sinks(struct trail *trail, const char *syslog, const char *http,
+                          struct err *err) {
+    const enum errc code =
+        trail->n_retired < RETIRED_MAX
+            ? set_sinks(trail, syslog, http, err)
+            : err_set(err, ERR_LIMIT_EXCEEDED,
+                      "the audit sinks have changed %d times: restart the server to change them "
+                      "again",
+                      RETIRED_MAX);
+
+    if (code == OK) {
+        tell_start(trail, 0, 0);
+    }
+    return code;
+}
+
 /* Of this node for good: made at its first start. */
 static enum errc open_key(struct trail *trail, struct err *err) {
     char path[AUDIT_PATH];
@@ -416,15 +554,19 @@ enum errc trail_open(const struct trail_options *options, struct trail **ret, st
 /* All at once: another machine that takes records slowly has as much time for the last ones as
  * calls wait for theirs, and one that is silent holds up the end no longer. */
 static void close_sinks(struct trail *trail) {
-    struct timespec until;
+    struct sink *sinks[BATCH_SINKS];
+    const unsigned n_sinks = list_sinks(trail, sinks);
 
-    for (unsigned i = 0; i < trail->n_sinks; i++) {
-        sink_finish(trail->sinks[i]);
+    for (unsigned i = 0; i < n_sinks; i++) {
+        sink_finish(sinks[i]);
     }
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &until) == 0);
-    until.tv_sec += LIMIT_AUDIT_WAIT_MS / 1000;
-    for (unsigned i = 0; i < trail->n_sinks; i++) {
-        sink_close(trail->sinks[i], &until);
+    const struct timespec until = closing_time();
+
+    for (unsigned i = 0; i < n_sinks; i++) {
+        sink_close(sinks[i], &until);
+    }
+    for (struct retired_sink *retired = trail->retired; retired != NULL; retired = retired->next) {
+        close_retired(retired);
     }
     trail->is_closed = true;
 }
@@ -449,8 +591,16 @@ void trail_free(struct trail *trail) {
     if (!trail->is_closed) {
         close_sinks(trail); /* it never ran */
     }
-    for (unsigned i = 0; i < trail->n_sinks; i++) {
-        sink_free(trail->sinks[i]);
+    for (unsigned i = 0; i < BATCH_SINKS; i++) {
+        if (trail->sinks[i] != NULL) {
+            sink_free(trail->sinks[i]);
+        }
+        free(trail->places[i]);
+    }
+    for (struct retired_sink *next; trail->retired != NULL; trail->retired = next) {
+        next = trail->retired->next;
+        sink_free(trail->retired->sink);
+        free(trail->retired);
     }
     entries_answer(trail->first, ERR_UNAVAILABLE);
     signer_free(trail->signer);

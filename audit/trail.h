@@ -48,6 +48,12 @@ void trail_submit(struct trail *trail, struct message *entries, bool may_block);
 void trail_tell(struct trail *trail, struct buf *events);
 /* Some sink works: what is begun now will be recorded, as far as can be told. Any thread. */
 bool trail_is_working(const struct trail *trail);
+/* Replaces the sinks besides the file. Each argument may be NULL. A sink whose address stays keeps
+ * its queue. Call this on the thread that has opened the trail. */
+MUSTCHECK enum errc trail_set_sinks(struct trail *trail, const char *syslog, const char *http,
+                                    struct err *err);
+/* Records that this node has renewed its "api" or "peer" certificate. Accepts NULL. */
+void trail_note_renewal(struct trail *trail, const char *certificate);
 /* Files are opened by their names again, connections made anew. Any thread. */
 void trail_reopen(struct trail *trail);
 

@@ -165,6 +165,8 @@ static struct note note_of(const Redoubt__DirectoryEntry *entry) {
         }
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_POLICY) {
         add_policy(digest, entry->policy);
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_SETTINGS) {
+        add_message(digest, &entry->settings->base);
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE) {
         digest_stream_add(digest, entry->machine->id, strlen(entry->machine->id));
         digest_stream_add(digest, &entry->machine->enrolled_ms,

@@ -14,6 +14,9 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
+/* A list of networks that another thread may replace. Its former texts stay valid. */
+typedef const char *_Atomic live_networks;
+
 /* "10.0.0.0/8, fd00::/8": networks, or single addresses. ERR_INVALID_PARAMETER names the wrong one.
  */
 MUSTCHECK enum errc outbound_check(const char *networks, struct err *err);

@@ -255,7 +255,7 @@ static struct managed_context managed_context_of(struct run *run) {
                                     .suffix = run->secret->suffix,
                                     .token = run->token,
                                     .function = run->secret->rotation->function_arn,
-                                    .networks = tools->networks,
+                                    .networks = tools->networks != NULL ? *tools->networks : NULL,
                                     .clock = tools->clock,
                                     .ca = tools->database_ca,
                                     .is_cancelled = run->attempt->is_cancelled,

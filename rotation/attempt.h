@@ -29,10 +29,10 @@ struct rotation_tools {
     const struct world *world;
     const struct quotas *quotas;
     struct functions *functions;
-    const char *region;      /* own */
-    const char *networks;    /* private ones that databases may be in (net/outbound.h) */
-    const char *database_ca; /* file of their certificates' authorities; NULL: the system's */
-    int64_t retry_ms;        /* from the first failure to the second attempt */
+    const char *region;            /* own */
+    const live_networks *networks; /* the private networks that databases may be in; may be NULL */
+    const char *database_ca;       /* file of their certificates' authorities; NULL: the system's */
+    int64_t retry_ms;              /* from the first failure to the second attempt */
     /* Runs for what this node has done, after it is in the state. */
     void (*told_cb)(void *arg, const struct rotation_event *event);
     void *told_arg;

@@ -179,7 +179,7 @@ static enum errc send_request(const struct function *function, const struct func
                                    .headers = headers,
                                    .body = request->body,
                                    .len = request->len,
-                                   .networks = function->networks,
+                                   .networks = *function->networks,
                                    .timeout_ms = turn->timeout_ms,
                                    .is_cancelled = turn->call->is_cancelled,
                                    .asked = {"X-Amz-Function-Error"}};

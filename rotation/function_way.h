@@ -10,8 +10,8 @@
 /* One that is listed. What a way has opened belongs to it. */
 struct function {
     struct function_setting setting;
-    struct function_parts parts; /* of its name; empty for "*" */
-    const char *networks;        /* borrowed, as is `world` */
+    struct function_parts parts;   /* of its name; empty for "*" */
+    const live_networks *networks; /* borrowed, as is `world` */
     const struct world *world;
     struct webhook *webhook;
     struct child_user user;

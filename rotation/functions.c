@@ -10,7 +10,7 @@
 struct functions {
     struct function *listed;
     size_t n;
-    char *networks;
+    const live_networks *networks;
     char *database_ca;
     const struct world *world;
     struct function_probes *probes;
@@ -100,7 +100,7 @@ static enum errc add(struct functions *functions, const struct function_setting 
 static enum errc add_all(struct functions *functions, const struct functions_settings *settings,
                          struct err *err) {
     struct function_setting rest = {.name = "*", .way = FUNCTION_LAMBDA};
-    enum errc code = outbound_check(functions->networks, err);
+    enum errc code = outbound_check(*functions->networks, err);
 
     for (size_t i = 0; i < settings->n && code == OK; i++) {
         code = add(functions, &settings->listed[i], settings, err);
@@ -123,13 +123,12 @@ enum errc functions_new(const struct functions_settings *settings, struct functi
         return err_default(err, ERR_NO_MEMORY);
     }
     functions->listed = calloc(settings->n + 1, sizeof(*functions->listed));
-    functions->networks = strdup(settings->private_networks);
+    functions->networks = settings->private_networks;
     functions->database_ca = strdup(database_authorities(settings->database_ca));
     functions->world = settings->world;
-    code =
-        functions->listed != NULL && functions->networks != NULL && functions->database_ca != NULL
-            ? add_all(functions, settings, err)
-            : err_default(err, ERR_NO_MEMORY);
+    code = functions->listed != NULL && functions->database_ca != NULL
+               ? add_all(functions, settings, err)
+               : err_default(err, ERR_NO_MEMORY);
     if (code == OK) {
         functions->probes = function_probes_new(functions, settings->world);
         code = functions->probes != NULL ? OK : err_default(err, ERR_NO_MEMORY);
@@ -157,7 +156,6 @@ void functions_free(struct functions *functions) {
         way_of(&functions->listed[i])->close(&functions->listed[i]);
     }
     free(functions->listed);
-    free(functions->networks);
     free(functions->database_ca);
     free(functions);
 }
@@ -187,7 +185,7 @@ enum errc functions_call(struct functions *functions, const struct function_call
 
 enum errc functions_probe_database(const struct functions *functions, struct database_probe *probe,
                                    const atomic_bool *is_cancelled) {
-    const struct database_probe_options options = {.networks = functions->networks,
+    const struct database_probe_options options = {.networks = *functions->networks,
                                                    .ca = functions->database_ca,
                                                    .world = functions->world,
                                                    .is_cancelled = is_cancelled};

@@ -13,6 +13,7 @@
 #include "base/errc.h"
 #include "base/limits.h"
 #include "base/world.h"
+#include "net/outbound.h"
 
 #include <stdatomic.h>
 #include <stddef.h>
@@ -48,10 +49,10 @@ struct function_setting {
 struct functions_settings {
     const struct function_setting *listed;
     size_t n;
-    const char *lambda_endpoint;  /* of what is not listed; "": none */
-    const char *private_networks; /* net/outbound.h */
-    const char *database_ca;      /* for probes of databases; may be NULL */
-    const struct world *world;    /* until functions_free */
+    const char *lambda_endpoint;           /* of what is not listed; "": none */
+    const live_networks *private_networks; /* borrowed as long as the functions exist */
+    const char *database_ca;               /* for probes of databases; may be NULL */
+    const struct world *world;             /* until functions_free */
 };
 
 /* Reads keys, finds users, and tries whether programs may be run as they are to. Returns owned.

@@ -18,7 +18,7 @@ enum { KEY_LEAST = 16, KEY_MOST = 1024 };
 struct webhook {
     char *url;
     struct secret key; /* empty: nothing is signed */
-    const char *networks;
+    const live_networks *networks;
     const struct world *world;
 };
 
@@ -76,7 +76,7 @@ static enum errc read_key(const char *path, struct secret *ret, struct err *err)
     return OK;
 }
 
-enum errc webhook_new(const char *url, const char *key_path, const char *networks,
+enum errc webhook_new(const char *url, const char *key_path, const live_networks *networks,
                       const struct world *world, struct webhook **ret, struct err *err) {
     struct webhook *webhook;
     enum errc code = check_url(url, err);
@@ -127,7 +127,7 @@ enum errc webhook_post(const struct webhook *webhook, const struct webhook_messa
                                    .headers = headers,
                                    .body = letter->body,
                                    .len = letter->len,
-                                   .networks = webhook->networks,
+                                   .networks = *webhook->networks,
                                    .timeout_ms = letter->timeout_ms,
                                    .is_cancelled = letter->is_cancelled};
     struct http_answer answer = {.body = {.cap = 0}};
@@ -147,7 +147,7 @@ enum errc webhook_probe(const struct webhook *webhook, const struct webhook_mess
                         struct err *err) {
     const struct http_call call = {.method = "OPTIONS",
                                    .url = webhook->url,
-                                   .networks = webhook->networks,
+                                   .networks = *webhook->networks,
                                    .timeout_ms = letter->timeout_ms,
                                    .is_cancelled = letter->is_cancelled};
     struct http_answer answer = {.body = {.cap = 0}};

@@ -11,6 +11,7 @@
 
 #include "base/errc.h"
 #include "base/world.h"
+#include "net/outbound.h"
 
 #include <stdatomic.h>
 #include <stddef.h>
@@ -20,8 +21,9 @@ struct webhook;
 /* `key_path`: a file of mode 0600 whose first line is the key; "": nothing is signed. `networks`
  * (net/outbound.h) and `world` are borrowed until webhook_free, the rest is copied.
  * Returns owned. ERR_INVALID_PARAMETER, or as key_file_read. */
-MUSTCHECK enum errc webhook_new(const char *url, const char *key_path, const char *networks,
-                                const struct world *world, struct webhook **ret, struct err *err);
+MUSTCHECK enum errc webhook_new(const char *url, const char *key_path,
+                                const live_networks *networks, const struct world *world,
+                                struct webhook **ret, struct err *err);
 /* Takes NULL too. */
 void webhook_free(struct webhook *webhook);
 

@@ -9,6 +9,7 @@
 #include "server/certificates.h"
 #include "server/config/node_identity.h"
 
+#include <string.h>
 #include <unistd.h>
 
 enum { EXPIRY_NOTICE_S = 30 * 24 * 60 * 60 };
@@ -127,6 +128,22 @@ void certificate_check_peer(const struct config *config, struct findings *findin
     if (has_authority && cert == GOOD) {
         (void)findings_pass(findings, "[peer] cert",
                             tls_verify(config->peer_ca, config->peer_cert, &err), &err);
+    }
+}
+
+static bool differs(const char *a, const char *b) {
+    return strcmp(a, b) != 0;
+}
+
+void certificate_check_new_paths(const struct config *running, const struct config *next,
+                                 struct findings *findings) {
+    if (differs(running->api_cert, next->api_cert) || differs(running->api_key, next->api_key) ||
+        differs(running->api_client_ca, next->api_client_ca)) {
+        certificate_check_api(next, findings);
+    }
+    if (differs(running->peer_ca, next->peer_ca) || differs(running->peer_cert, next->peer_cert) ||
+        differs(running->peer_key, next->peer_key)) {
+        certificate_check_peer(next, findings);
     }
 }
 

@@ -12,6 +12,10 @@
 void certificate_check_api(const struct config *config, struct findings *findings);
 /* Checks [peer] ca, cert and key, the certificate's region and node, and the CA's signature. */
 void certificate_check_peer(const struct config *config, struct findings *findings);
+/* Checks the certificates whose paths differ. They must be valid, because afterwards the server no
+ * longer knows the old paths. At an unchanged path, an invalid certificate is merely not loaded. */
+void certificate_check_new_paths(const struct config *running, const struct config *next,
+                                 struct findings *findings);
 void certificate_check_authority_key(const struct config *config, struct findings *findings);
 
 #endif

@@ -141,7 +141,8 @@ static void check_root_key(const struct config *config, struct findings *finding
 }
 
 static void check_rotation(const struct config *config, struct findings *findings) {
-    struct service service = {.region = config->region};
+    struct service service = {.region = config->region,
+                              .private_networks = config->private_networks};
     int64_t end_s = 0;
     struct err err;
 

@@ -10,10 +10,16 @@
 /* One version of the reloadable settings. It is immutable once other threads can see it. */
 struct generation {
     struct generation *older;
-    struct credentials *credentials; /* owned */
+    struct credentials *credentials; /* owned, unless `older` has the same pointer */
     struct tls_files peer_files;     /* points to the three paths below */
     char peer_ca[CONFIG_TEXT], peer_cert[CONFIG_TEXT], peer_key[CONFIG_TEXT];
     char administrators[CONFIG_TEXT];
+};
+
+struct leftover {
+    struct leftover *next;
+    void *object;
+    void (*release)(void *object); /* `free` for a text */
 };
 
 static bool has_texts(const struct generation *generation, const struct config *config,
@@ -52,7 +58,7 @@ static enum errc add_generation(struct live_settings *live, const struct config 
 }
 
 enum errc live_settings_prepare(struct live_settings *live, const struct config *config,
-                                struct err *err) {
+                                bool reads_keys, struct err *err) {
     struct credentials *credentials = NULL;
     enum errc code;
 
@@ -61,6 +67,12 @@ enum errc live_settings_prepare(struct live_settings *live, const struct config 
         if (live->throttle == NULL) {
             return err_default(err, ERR_NO_MEMORY);
         }
+    }
+    if (!reads_keys) {
+        credentials = live->newest->credentials;
+        return has_texts(live->newest, config, administrators_of(config, credentials))
+                   ? OK
+                   : add_generation(live, config, credentials, err);
     }
     code = root_credentials_load(config, &credentials, err);
     if (code != OK) {
@@ -112,10 +124,48 @@ const struct tls_files *live_settings_peer_files(const struct live_settings *liv
     return &live->newest->peer_files;
 }
 
+enum errc live_settings_check_room(const struct live_settings *live, struct err *err) {
+    return live->n_leftovers < LIVE_GENERATIONS
+               ? OK
+               : err_set(err, ERR_LIMIT_EXCEEDED,
+                         "the settings have changed too often: restart the server to change them "
+                         "again");
+}
+
+const char *live_settings_keep(struct live_settings *live, const char *text) {
+    for (const struct leftover *kept = live->leftovers; kept != NULL; kept = kept->next) {
+        if (kept->release == free && strcmp(kept->object, text) == 0) {
+            return kept->object;
+        }
+    }
+    char *copy = strdup(text);
+
+    CHECK(copy != NULL);
+    live_settings_retire(live, copy, free);
+    return copy;
+}
+
+void live_settings_retire(struct live_settings *live, void *object, void (*release)(void *object)) {
+    struct leftover *leftover = malloc(sizeof(*leftover));
+
+    CHECK(leftover != NULL);
+    *leftover = (struct leftover){live->leftovers, object, release};
+    live->leftovers = leftover;
+    live->n_leftovers++;
+}
+
+/* A part is released before the texts that it borrows, because it was retired after them. */
 void live_settings_free(struct live_settings *live) {
+    for (struct leftover *next; live->leftovers != NULL; live->leftovers = next) {
+        next = live->leftovers->next;
+        live->leftovers->release(live->leftovers->object);
+        free(live->leftovers);
+    }
     while (live->newest != NULL) {
         struct generation *older = live->newest->older;
-        credentials_free(live->newest->credentials);
+        if (older == NULL || older->credentials != live->newest->credentials) {
+            credentials_free(live->newest->credentials);
+        }
         free(live->newest);
         live->newest = older;
     }

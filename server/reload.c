@@ -3,12 +3,198 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "server/certificate_check.h"
-#include "server/config/findings.h"
-#include "server/config/settings.h"
+#include "server/config/renewed_files.h"
+#include "server/config/stored_settings.h"
+#include "server/live_parts.h"
+#include "server/settings_report.h"
+#include "storage/engine/key.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+
+enum { RETRY_MS = 30 * 1000 }; /* between two attempts to apply the same refused settings */
+
+struct counts {
+    size_t taken, waiting;
+};
+
+/* --- applying --- */
+
+static enum log_level level_of(const struct config *config) {
+    enum log_level level = LOG_LEVEL_INFO;
+
+    CHECK(log_level_parse(config->log_level, &level) == 0);
+    return level;
+}
+
+/* Returns the running configuration with every change that needs no restart, or NULL. */
+static struct config *find_next(const struct config *running, const struct config *wanted) {
+    struct config *next = config_copy(running);
+
+    for (size_t i = 0; next != NULL && i < settings_len; i++) {
+        if (setting_compare(&settings_table[i], running, wanted) != SETTING_WAITS) {
+            setting_copy(&settings_table[i], wanted, next);
+        }
+    }
+    if (next != NULL) {
+        memcpy(next->configured, wanted->configured, sizeof(next->configured));
+    }
+    return next;
+}
+
+/* If the part refuses its new settings, they get their old values back in `next`. */
+static void apply_part(struct parts *parts, const struct live_part *part, struct config *next) {
+    const struct setting *changed = NULL;
+    struct err err;
+
+    for (size_t i = 0; changed == NULL && i < settings_len; i++) {
+        if (live_part_has(part, &settings_table[i]) &&
+            setting_compare(&settings_table[i], parts->config, next) != SETTING_SAME) {
+            changed = &settings_table[i];
+        }
+    }
+    if (changed == NULL || part->apply(parts, next, &err) == OK) {
+        return;
+    }
+    LOG_ERROR("server.setting_refused", F_STR("setting", setting_name(changed).text),
+              F_STR("error", err.message));
+    for (size_t i = 0; i < settings_len; i++) {
+        if (live_part_has(part, &settings_table[i])) {
+            setting_copy(&settings_table[i], parts->config, next);
+        }
+    }
+}
+
+/* Logs only the setting's name, because a value such as a URL may hold a token. */
+static void log_setting(const struct setting *setting, enum setting_verdict verdict) {
+    char name[SETTING_NAME + 4] = "[peers]";
+
+    if (setting != NULL) {
+        (void)snprintf(name, sizeof(name), "[%s] %s", setting->section, setting->key);
+    }
+    if (verdict == SETTING_TAKEN) {
+        LOG_INFO("server.setting_changed", F_STR("setting", name));
+    } else {
+        LOG_WARN("server.setting_needs_restart", F_STR("setting", name));
+    }
+}
+
+/* Other threads read the settings that need a restart, so only changed members are written. */
+static void adopt(struct parts *parts, const struct config *next, struct counts *counts) {
+    for (size_t i = 0; i < settings_len; i++) {
+        if (setting_compare(&settings_table[i], parts->config, next) != SETTING_SAME) {
+            setting_copy(&settings_table[i], next, parts->config);
+            log_setting(&settings_table[i], SETTING_TAKEN);
+            counts->taken++;
+        }
+    }
+    memcpy(parts->config->sources, next->sources, sizeof(next->sources));
+    memcpy(parts->config->configured, next->configured, sizeof(next->configured));
+}
+
+/* The events of a change are logged at the old or the new level, whichever is more verbose. The
+ * caller sets the new level afterwards. */
+static void converge(struct parts *parts, struct counts *counts) {
+    struct config *next = find_next(parts->config, parts->wanted);
+    struct err err = {.code = ERR_NO_MEMORY, .message = "out of memory"};
+
+    if (level_of(parts->wanted) < level_of(parts->config)) {
+        log_set_level(level_of(parts->wanted));
+    }
+    log_set_json(parts->wanted->log_json);
+    for (const struct live_part *part = live_parts; next != NULL && part->names != NULL; part++) {
+        apply_part(parts, part, next);
+    }
+    if (next != NULL) {
+        adopt(parts, next, counts);
+    }
+    if (next != NULL && live_settings_prepare(&parts->live, next, false, &err) == OK) {
+        live_settings_apply(&parts->live, parts->config, &parts->service);
+    } else {
+        LOG_ERROR("server.reload_problem", F_STR("error", err.message));
+    }
+    if (stored_settings_save(parts->config, &err) != OK) {
+        LOG_WARN("server.settings_not_saved", F_STR("error", err.message));
+    }
+    config_free(next);
+    parts->following.retry_ms = world_mono_ms(world_system()) + RETRY_MS;
+}
+
+/* --- the stored settings --- */
+
+/* A node keeps the settings from its cache until it has the directory. */
+static bool read_stored(const struct parts *parts, struct shared_settings *ret) {
+    struct view *view =
+        atomic_load(&parts->service.awaits_identities) ? NULL : view_new(parts->service.engine);
+    const bool is_read =
+        view != NULL && shared_settings_read(view, parts->config->region, ret) == OK;
+
+    view_free(view);
+    return is_read;
+}
+
+static uint64_t digest_entry(uint64_t digest, const Redoubt__DirectoryEntry *entry) {
+    for (size_t i = 0; entry != NULL && i < entry->settings->n_values; i++) {
+        const Redoubt__Tag *pair = entry->settings->values[i];
+
+        digest = key_hash(digest, pair->key, strlen(pair->key) + 1);
+        digest = key_hash(digest, pair->value, strlen(pair->value) + 1);
+    }
+    return key_hash(digest, "", 1);
+}
+
+static bool has_work(const struct parts *parts) {
+    for (size_t i = 0; i < settings_len; i++) {
+        if (setting_compare(&settings_table[i], parts->config, parts->wanted) == SETTING_TAKEN) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if the paths that the node should use have changed. */
+static bool select_certificates(struct config *wanted) {
+    char api[CONFIG_TEXT], peer[CONFIG_TEXT];
+
+    memcpy(api, wanted->api_cert, CONFIG_TEXT);
+    memcpy(peer, wanted->peer_cert, CONFIG_TEXT);
+    renewed_files_select(wanted);
+    return strcmp(api, wanted->api_cert) != 0 || strcmp(peer, wanted->peer_cert) != 0;
+}
+
+void reload_follow(struct parts *parts, bool reads_files) {
+    AUTO(shared_settings_fini) struct shared_settings stored = {.of_all = NULL};
+    const uint64_t now_ms = world_mono_ms(world_system());
+    const bool is_read = read_stored(parts, &stored);
+    const uint64_t digest = digest_entry(digest_entry(0, stored.of_all), stored.of_region);
+    const bool is_new = is_read && digest != parts->following.digest;
+    const bool has_tried = renewal_collect(&parts->renewal);
+
+    if (!reads_files && !is_new && !has_tried && !renewal_wants_look(&parts->renewal)) {
+        return;
+    }
+    if (is_new) {
+        stored_settings_merge(parts->wanted, &stored);
+        parts->following.digest = digest;
+    }
+    const bool has_moved = select_certificates(parts->wanted);
+
+    if (is_new || has_moved || (now_ms >= parts->following.retry_ms && has_work(parts))) {
+        converge(parts, &(struct counts){.taken = 0});
+        log_set_level(level_of(parts->config));
+    }
+    if (has_moved || (has_tried && parts->renewal.outcome.code == OK) ||
+        (reads_files && certificates_check(&parts->certificates))) {
+        reload_certificates(parts);
+    }
+    if (is_read) {
+        renewal_look(&parts->renewal, &parts->service, parts->config);
+    }
+    settings_report_publish(parts, &stored);
+}
+
+/* --- SIGHUP --- */
 
 static void log_finding(bool is_error, const char *text) {
     if (is_error) {
@@ -36,94 +222,66 @@ static struct config *read_again(const char *path, struct findings *findings) {
     return wanted;
 }
 
-static bool differs(const char *a, const char *b) {
-    return strcmp(a, b) != 0;
-}
-
-/* Checks the certificates whose paths have changed. They must be valid, because after the reload
- * the server no longer knows the old paths. Unchanged paths need no check: reload_certificates
- * keeps the old certificate if the new one is invalid. */
-static void check_new_paths(const struct config *running, const struct config *next,
-                            struct findings *findings) {
-    if (differs(running->api_cert, next->api_cert) || differs(running->api_key, next->api_key) ||
-        differs(running->api_client_ca, next->api_client_ca)) {
-        certificate_check_api(next, findings);
-    }
-    if (differs(running->peer_ca, next->peer_ca) || differs(running->peer_cert, next->peer_cert) ||
-        differs(running->peer_key, next->peer_key)) {
-        certificate_check_peer(next, findings);
-    }
-}
-
-/* Runs every step that can fail, on a copy of the configuration with the new values. */
+/* Checks the certificates and reads the credentials, with the new values. */
 static void prepare(struct parts *parts, const struct config *wanted, struct findings *findings) {
-    struct config *next = malloc(sizeof(*next)); /* a shallow copy, which borrows `peers` */
+    struct config *next = find_next(parts->config, wanted);
     struct err err;
 
     if (next == NULL) {
         findings_error(findings, "%s", errc_sentence(ERR_NO_MEMORY));
         return;
     }
-    memcpy(next, parts->config, sizeof(*next));
-    for (size_t i = 0; i < settings_len; i++) {
-        if (setting_compare(&settings_table[i], next, wanted) == SETTING_TAKEN) {
-            setting_copy(&settings_table[i], wanted, next);
-        }
-    }
-    check_new_paths(parts->config, next, findings);
-    if (findings->errors == 0 && live_settings_prepare(&parts->live, next, &err) != OK) {
+    certificate_check_new_paths(parts->config, next, findings);
+    if (findings->errors == 0 && live_settings_prepare(&parts->live, next, true, &err) != OK) {
         findings_error(findings, "[api] credentials: %s", err.message);
     }
-    free(next);
+    config_free(next);
 }
 
-static enum log_level level_of(const struct config *config) {
-    enum log_level level = LOG_LEVEL_INFO;
-
-    CHECK(log_level_parse(config->log_level, &level) == 0);
-    return level;
-}
-
-struct counts {
-    size_t taken, waiting;
-};
-
-/* Logs only the setting's name, because a value such as a URL may hold a token. */
-static void tell(enum setting_verdict verdict, const char *name, struct counts *counts) {
-    if (verdict == SETTING_TAKEN) {
-        LOG_INFO("server.setting_changed", F_STR("setting", name));
-        counts->taken++;
-    } else if (verdict == SETTING_WAITS) {
-        LOG_WARN("server.setting_needs_restart", F_STR("setting", name));
+static void log_waiting(const struct parts *parts, struct counts *counts) {
+    for (size_t i = 0; i < settings_len; i++) {
+        if (setting_compare(&settings_table[i], parts->config, parts->wanted) == SETTING_WAITS) {
+            log_setting(&settings_table[i], SETTING_WAITS);
+            counts->waiting++;
+        }
+    }
+    if (!config_peers_equal(parts->config, parts->wanted)) {
+        log_setting(NULL, SETTING_WAITS);
         counts->waiting++;
     }
 }
 
-static void take(struct parts *parts, const struct config *wanted, struct counts *counts) {
-    for (size_t i = 0; i < settings_len; i++) {
-        const struct setting *setting = &settings_table[i];
-        const enum setting_verdict verdict = setting_compare(setting, parts->config, wanted);
-        char name[64];
-        if (verdict == SETTING_TAKEN) {
-            setting_copy(setting, wanted, parts->config);
-        }
-        (void)snprintf(name, sizeof(name), "[%s] %s", setting->section, setting->key);
-        tell(verdict, name, counts);
+static void take(struct parts *parts, const struct shared_settings *stored) {
+    const bool has_new_keys = parts->live.has_new_keys;
+    struct counts counts = {.taken = 0};
+    struct err err;
+
+    converge(parts, &counts);
+    if (web_identities_are_outdated(parts->web_identities) &&
+        live_parts_open_providers(parts, parts->config, &err) != OK) {
+        LOG_ERROR("server.setting_refused", F_STR("setting", "identity.web_providers"),
+                  F_STR("error", err.message));
+        metric_set(METRIC_RELOAD_REFUSED, 1);
     }
-    tell(config_peers_equal(parts->config, wanted) ? SETTING_SAME : SETTING_WAITS, "[peers]",
-         counts);
-    live_settings_apply(&parts->live, parts->config, &parts->service);
+    log_waiting(parts, &counts);
     live_settings_note(&parts->live, parts->config);
-    if (parts->live.has_new_keys) {
+    if (has_new_keys) {
         LOG_INFO("server.credentials_changed", F_STR("path", parts->config->credentials));
     }
+    settings_report_publish(parts, stored);
+    LOG_INFO("server.reloaded", F_U64("changed", counts.taken),
+             F_U64("need_restart", counts.waiting));
+    log_set_level(level_of(parts->config));
 }
 
 void reload_configuration(struct parts *parts) {
+    AUTO(shared_settings_fini) struct shared_settings stored = {.of_all = NULL};
     struct findings findings = {.show_cb = log_finding};
     struct config *wanted = read_again(parts->config->path, &findings);
-    struct counts counts = {.taken = 0};
 
+    if (wanted != NULL && read_stored(parts, &stored)) {
+        stored_settings_merge(wanted, &stored);
+    }
     if (wanted != NULL) {
         prepare(parts, wanted, &findings);
     }
@@ -134,16 +292,9 @@ void reload_configuration(struct parts *parts) {
         config_free(wanted);
         return;
     }
-    /* Log the reload's own events at the old or the new log level, whichever is more verbose. */
-    if (level_of(wanted) < level_of(parts->config)) {
-        log_set_level(level_of(wanted));
-    }
-    log_set_json(wanted->log_json);
-    take(parts, wanted, &counts);
-    LOG_INFO("server.reloaded", F_U64("changed", counts.taken),
-             F_U64("need_restart", counts.waiting));
-    log_set_level(level_of(wanted));
-    config_free(wanted);
+    config_free(parts->wanted);
+    parts->wanted = wanted;
+    take(parts, &stored);
 }
 
 void reload_certificates(struct parts *parts) {

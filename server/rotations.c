@@ -15,7 +15,7 @@ enum errc rotations_open_events(struct service *service, const struct config *co
         return OK;
     }
     code = webhook_new(config->rotation_events, config->rotation_events_key,
-                       config->private_networks, world_system(), &webhook, err);
+                       &service->private_networks, world_system(), &webhook, err);
     if (code != OK) {
         return code;
     }
@@ -30,7 +30,7 @@ enum errc rotations_open_events(struct service *service, const struct config *co
 enum errc rotations_open_functions(struct service *service, const struct config *config,
                                    struct err *err) {
     struct functions_settings settings = {.lambda_endpoint = config->lambda_endpoint,
-                                          .private_networks = config->private_networks,
+                                          .private_networks = &service->private_networks,
                                           .database_ca = config->database_ca,
                                           .world = world_system()};
     struct function_file file = {.n = 0};
@@ -72,7 +72,7 @@ struct runner *rotations_runner(const struct service *service, const struct conf
                   .quotas = service->quotas,
                   .functions = service->functions,
                   .region = service->region,
-                  .networks = config->private_networks,
+                  .networks = &service->private_networks,
                   .database_ca = config->database_ca[0] != '\0' ? config->database_ca : NULL,
                   .retry_ms = config->rotation_retry * 1000,
                   .told_cb = on_told,

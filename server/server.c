@@ -10,6 +10,7 @@
 #include "net/proxy.h"
 #include "server/command/full_disk_exit.h"
 #include "server/config/members_file.h"
+#include "server/config/stored_settings.h"
 #include "server/dev/test/test_node.h"
 #include "server/node/node_rebuild.h"
 #include "server/readiness.h"
@@ -22,7 +23,7 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
-enum { SERVER_LOOK_S = 5 }; /* between two looks at the members and the certificates */
+enum { LOOK_TICKS = 5 }; /* seconds between two looks at the members and the certificates */
 
 /* For the day on which the store is lost (redoubt node rebuild). Returns whether it is today. */
 static bool keep_members(const struct parts *parts) {
@@ -39,7 +40,7 @@ static bool keep_members(const struct parts *parts) {
 /* Until a signal that ends the server, or the node has to be rebuilt: REBUILD. */
 enum { REBUILD = 0 };
 static int wait_for_end(struct parts *parts) {
-    const struct timespec patience = {.tv_sec = SERVER_LOOK_S};
+    const struct timespec patience = {.tv_sec = 1};
     sigset_t signals;
     int number = 0;
 
@@ -47,17 +48,20 @@ static int wait_for_end(struct parts *parts) {
           sigaddset(&signals, SIGINT) == 0 && sigaddset(&signals, SIGHUP) == 0 &&
           sigaddset(&signals, SIGUSR2) == 0);
     (void)keep_members(parts);
-    for (;;) {
+    reload_follow(parts, true);
+    for (unsigned tick = 1;; tick++) {
+        const bool looks = tick % LOOK_TICKS == 0;
+
         number = sigtimedwait(&signals, NULL, &patience);
         if (number < 0) {
             CHECK(errno == EAGAIN || errno == EINTR);
-            if (keep_members(parts)) {
+            if (looks && keep_members(parts)) {
                 return REBUILD;
             }
-            (void)invitations_sweep(&parts->service);
-            if (certificates_check(&parts->certificates)) {
-                reload_certificates(parts);
+            if (looks) {
+                (void)invitations_sweep(&parts->service);
             }
+            reload_follow(parts, looks);
         } else if (number == SIGHUP) {
             LOG_INFO("server.reload");
             reload_configuration(parts);
@@ -94,6 +98,13 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
     subsystems_init(&parts, config, faults, test != NULL ? test->controls : NULL, root_key_cache);
     parts.opened_store = test != NULL ? &test->store : NULL;
     n = subsystems_start(&parts, &code, &err);
+    if (code != OK && stored_settings_are_used(config)) {
+        /* A stored setting must not keep a node down. The running node tries each one again. */
+        LOG_WARN("server.stored_settings_skipped", F_STR("error", err.message));
+        subsystems_stop(&parts, n);
+        stored_settings_drop(config);
+        return true;
+    }
     if (code != OK) {
         LOG_ERROR("server.start_failed", F_STR("error", err.message));
         subsystems_stop(&parts, n);

@@ -11,6 +11,7 @@
 #include "api/listeners/test_listener.h"
 #include "api/request.h"
 #include "api/request_regions.h"
+#include "api/sign_in_calls.h"
 #include "api/status/telemetry.h"
 #include "api/status/vitals.h"
 #include "api/watch_hub.h"
@@ -18,7 +19,6 @@
 #include "base/folder.h"
 #include "base/log.h"
 #include "base/open_files.h"
-#include "base/self.h"
 #include "base/shifted_world.h"
 #include "base/world.h"
 #include "cluster/raft/installer.h"
@@ -36,8 +36,10 @@
 #include "server/config/audit_paths.h"
 #include "server/config/member_list.h"
 #include "server/config/node_identity.h"
+#include "server/config/stored_settings.h"
 #include "server/connections.h"
 #include "server/dev/fault.h"
+#include "server/live_parts.h"
 #include "server/other_regions.h"
 #include "server/rotations.h"
 #include "server/web_identities.h"
@@ -70,8 +72,11 @@ static const char *given(const char *text) {
 static enum errc read_files(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
     struct service *service = &parts->service;
-    enum errc code = live_settings_prepare(&parts->live, config, err);
+    enum errc code = made(parts->wanted = config_copy(config), err);
 
+    settings_board_init(&parts->settings_board);
+    code = code == OK ? live_settings_prepare(&parts->live, config, true, err) : code;
+    code = code == OK ? live_parts_set_texts(parts, config, err) : code;
     if (code == OK) {
         live_settings_apply(&parts->live, config, service);
         root_source_read(config->root_key, config->passphrase, &parts->root_source);
@@ -79,9 +84,7 @@ static enum errc read_files(struct parts *parts, struct err *err) {
         code = made(service->keyring, err);
     }
     if (code == OK) {
-        code = web_identities_open(&parts->web_identities, config, err);
-        service->web_providers = parts->web_identities.providers;
-        service->sign_ins = parts->web_identities.sign_ins;
+        code = live_parts_open_providers(parts, config, err);
     }
     if (code == OK) {
         code = rotations_open(service, config, err);
@@ -100,8 +103,11 @@ static void free_files(struct parts *parts) {
     event_hook_free(service->rotation_events);
     certificates_close(&parts->certificates);
     keyring_free(service->keyring);
-    web_identities_close(&parts->web_identities);
+    sign_in_calls_free(service->sign_ins);
+    web_identities_free(parts->web_identities);
     live_settings_free(&parts->live);
+    settings_board_fini(&parts->settings_board);
+    config_free(parts->wanted);
 }
 
 /* Warns if other users can write to the folder, because they could replace its files. This is not
@@ -241,6 +247,8 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
         code =
             connections_share(http_server_workers(parts->http), config->n_peers, &connections, err);
         watch_hub_set_connections(parts->service.watch_hub, connections.api);
+        parts->metrics_connections = connections.metrics;
+        code = code == OK ? config_check_metrics(config, err) : code;
     }
     const struct {
         const char *setting; /* the setting's name, for error messages */
@@ -253,8 +261,6 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
           .connections_max = connections.api,
           .sheds_load = true,
           .fit_until_ms = currency_deadline(parts->service.currency),
-          .proxy_protocol_from = given(config->proxy_protocol_from),
-          .forwarded_for_from = given(config->forwarded_for_from),
           .handler = parts->service.test != NULL ? test_listener_handle : api_listener_handle,
           .arg = &parts->service}},
         {"[peer] listen: ",
@@ -274,12 +280,7 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
           .connections_max = connections.admin,
           .handler = admin_handle,
           .arg = &parts->service}},
-        {"[metrics] listen: ",
-         {.address = config->metrics_listen,
-          .label = METRIC_DOOR_METRICS,
-          .connections_max = connections.metrics,
-          .handler = telemetry_handle,
-          .arg = &parts->telemetry}},
+        {"[metrics] listen: ", live_parts_metrics_listener(parts, config->metrics_listen)},
     };
     (void)snprintf(admin_address, sizeof(admin_address), "unix:%s/admin.sock", config->data);
     for (size_t i = 0; code == OK && i < ARRAY_LEN(listeners); i++) {
@@ -288,7 +289,7 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
             code = err_set(err, why.code, "%s%s", listeners[i].setting, why.message);
         }
     }
-    return code;
+    return code == OK ? live_parts_set_texts(parts, config, err) : code;
 }
 
 static void close_listeners(struct parts *parts) {
@@ -463,41 +464,10 @@ static enum errc make_manager(struct parts *parts, struct err *err) {
     return made(service->manager, err);
 }
 
-/* The manager is needed even without [backup] target, because a request can name a target. */
-static enum errc make_backup_manager(struct parts *parts, struct err *err) {
-    const struct config *config = parts->config;
-    struct service *service = &parts->service;
-    struct err why;
-    enum errc code;
-    const struct backup_manager_options options = {
-        .region = service->region,
-        .engine = service->engine,
-        .node = service->node,
-        .clock = service->clock,
-        .keyring = service->keyring,
-        .world = service->world,
-        .data = service->data,
-        .disk_reserve = (uint64_t)config->disk_reserve_mib << 20,
-        .target = given(config->backup_target),
-        .credentials = given(config->backup_credentials),
-        .uses_worker = true,
-        .root_keys = service->manager,
-        .recovery_key = given(config->backup_recovery_key),
-        .program = self_running_program(),
-        .interval_ms = (uint64_t)config->backup_interval * 1000,
-        .keep_ms = (uint64_t)config->backup_keep_days * 24 * 60 * 60 * 1000,
-        .log_interval_ms = (uint64_t)config->backup_log_interval_ms,
-        .check_interval_ms = (uint64_t)config->backup_check_interval * 1000,
-        .verify_interval_ms = (uint64_t)config->backup_verify_interval * 1000,
-    };
-
-    code = backup_manager_new(&options, &service->backups, &why);
-    return code == OK ? OK : err_set(err, code, "[backup] target: %s", why.message);
-}
-
 /* Starts the Raft node, and creates the background workers that propose commands to it. */
 static enum errc start_node(struct parts *parts, struct err *err) {
     struct service *service = &parts->service;
+    struct backup_manager *backups = NULL;
     enum errc code = make_installer(parts, err);
 
     if (code == OK) {
@@ -513,7 +483,9 @@ static enum errc start_node(struct parts *parts, struct err *err) {
     if (code == OK) {
         code = make_manager(parts, err);
     }
-    return code == OK ? make_backup_manager(parts, err) : code;
+    code = code == OK ? live_parts_new_backups(parts, parts->config, &backups, err) : code;
+    service->backups = backups;
+    return code;
 }
 
 /* node_stop fails all pending proposals, which unblocks the threads that are joined after it. */
@@ -566,6 +538,8 @@ static enum errc serve(struct parts *parts, struct err *err) {
 }
 
 static void drain(struct parts *parts) {
+    renewal_stop(&parts->renewal);
+    http_server_stop(parts->metrics_http, 0);
     vitals_stop(parts->vitals);
     key_use_recorder_flush(&parts->service);
     http_server_drain(parts->http, SERVER_GRACE_MS);
@@ -604,7 +578,8 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .is_witness = config->is_witness,
                     .awaits_identities = !config->is_witness,
                     .quotas = &config->quotas,
-                    .peer_ca_key = given(config->peer_ca_key)},
+                    .check_setting = stored_setting_check,
+                    .settings = &parts->settings_board},
     };
     server_place_access(config, &parts->access);
     parts->service.api_url = config->is_witness ? NULL : parts->access.url;
@@ -631,7 +606,8 @@ void subsystems_stop(struct parts *parts, size_t n) {
     cloud_regions_stop(parts->others.clouds);
     runner_stop(parts->runner);
     backup_manager_stop(parts->service.backups);
-    web_identities_stop(&parts->web_identities);
+    sign_in_calls_stop(parts->service.sign_ins);
+    web_identities_stop(parts->web_identities);
     root_key_manager_stop(parts->service.manager);
     functions_stop(parts->service.functions); /* requests may be blocked on a rotation function */
     while (n > 0) {

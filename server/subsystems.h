@@ -15,21 +15,33 @@
 #include "server/jobs.h"
 #include "server/live_settings.h"
 #include "server/other_regions.h"
+#include "server/renewal.h"
 #include "server/web_identities.h"
+
+enum { API_LISTENER = 0 }; /* its index in `http`, except in a witness */
 
 /* Everything that lives as long as the server runs. */
 struct parts {
-    struct config *config;                 /* borrowed; a reload modifies it */
+    struct config *config; /* borrowed; a reload modifies it */
+    struct config *wanted; /* owned; see reload.h */
+    struct {
+        uint64_t digest;   /* identifies the stored settings that `wanted` has */
+        uint64_t retry_ms; /* monotonic; when refused settings are tried again */
+    } following;
+    struct settings_board settings_board;
+    struct renewal renewal;
     struct root_key_cache *root_key_cache; /* borrowed */
     struct service service;                /* owns the objects that it points to, except `faults` */
     struct live_settings live; /* owns the members of the service that a reload replaces */
-    struct web_identities web_identities;
+    struct web_identities *web_identities;
     struct root_source root_source;
     struct certificates certificates;
     struct server_access access; /* holds the service's `api_url` */
     struct confirmation confirmation;
     struct other_regions others;
     struct http_server *http;
+    struct http_server *metrics_http; /* NULL unless the metrics listener has moved */
+    unsigned metrics_connections;
     struct installer *installer;
     struct audit_paths audit_paths;
     struct disk_reserve disk_reserve;

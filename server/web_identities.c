@@ -3,6 +3,9 @@
 #include "base/limits.h"
 #include "base/world.h"
 
+#include <stdlib.h>
+#include <sys/stat.h>
+
 /* Refreshes the providers' signing keys periodically, because providers rotate them. A token with
  * an unknown key id wakes this thread early, because the provider may just have added that key. */
 static uint64_t refresh_keys(void *arg) {
@@ -35,12 +38,12 @@ static uint64_t refresh_issuers(void *arg) {
     return identities->issuers_refresh_ms - now_ms;
 }
 
-static enum errc start_issuers(struct web_identities *identities, const struct config *config,
+static enum errc start_issuers(struct web_identities *identities, const char *hosts,
                                struct err *err) {
-    if (config->provider_hosts[0] == '\0') {
+    if (hosts[0] == '\0') {
         return OK;
     }
-    identities->issuers = web_issuers_new(config->provider_hosts);
+    identities->issuers = web_issuers_new(hosts);
     if (identities->issuers == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
@@ -50,34 +53,53 @@ static enum errc start_issuers(struct web_identities *identities, const struct c
     return OK;
 }
 
-enum errc web_identities_open(struct web_identities *identities, const struct config *config,
-                              struct err *err) {
-    enum errc code;
+static struct timespec time_of_change(const char *path) {
+    struct stat st;
 
-    if (config->web_providers[0] == '\0' && config->provider_hosts[0] == '\0') {
+    return stat(path, &st) == 0 ? st.st_ctim : (struct timespec){.tv_sec = 0};
+}
+
+enum errc web_identities_open(const char *path, const char *hosts, struct web_identities **ret,
+                              struct err *err) {
+    struct web_identities *identities = *ret = calloc(1, sizeof(*identities));
+
+    if (identities == NULL) {
+        (void)err_default(err, ERR_NO_MEMORY);
+        return ERR_NO_MEMORY;
+    }
+    identities->path = path;
+    identities->file_changed = time_of_change(path);
+    if (path[0] == '\0' && hosts[0] == '\0') {
         return OK;
     }
-    code = web_providers_load(config->web_providers, &identities->providers, err);
-    if (code == OK && config->web_providers[0] != '\0') {
+    const enum errc code = web_providers_load(path, &identities->providers, err);
+
+    if (code == OK && path[0] != '\0') {
         web_providers_on_wanted(identities->providers, on_keys_wanted, &identities->refresh);
         ticker_start(&identities->refresh, "web-keys", 0, refresh_keys, identities);
     }
-    if (code == OK && web_providers_have_console(identities->providers)) {
-        identities->sign_ins = sign_in_calls_new(identities->providers);
-        code = identities->sign_ins != NULL ? OK : err_default(err, ERR_NO_MEMORY);
-    }
-    return code == OK ? start_issuers(identities, config, err) : code;
+    return code == OK ? start_issuers(identities, hosts, err) : code;
+}
+
+bool web_identities_are_outdated(const struct web_identities *identities) {
+    const struct timespec changed = time_of_change(identities->path);
+
+    return changed.tv_sec != identities->file_changed.tv_sec ||
+           changed.tv_nsec != identities->file_changed.tv_nsec;
 }
 
 void web_identities_stop(struct web_identities *identities) {
-    sign_in_calls_stop(identities->sign_ins);
-    ticker_stop(&identities->refresh);
-    ticker_stop(&identities->issuers_refresh);
+    if (identities != NULL) {
+        ticker_stop(&identities->refresh);
+        ticker_stop(&identities->issuers_refresh);
+    }
 }
 
-void web_identities_close(struct web_identities *identities) {
-    sign_in_calls_free(identities->sign_ins);
-    ticker_join(&identities->refresh);
-    ticker_join(&identities->issuers_refresh);
-    web_providers_free(identities->providers);
+void web_identities_free(struct web_identities *identities) {
+    if (identities != NULL) {
+        ticker_join(&identities->refresh);
+        ticker_join(&identities->issuers_refresh);
+        web_providers_free(identities->providers);
+        free(identities);
+    }
 }

@@ -108,6 +108,8 @@ static void newer_parts_of(const Redoubt__DirectoryEntry *entry, struct parts *r
         *ret = (struct parts){DIRECTORY_MACHINE, entry->machine->account, entry->machine->name};
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_WITNESS_KEY) {
         *ret = (struct parts){DIRECTORY_WITNESS_KEY, "", WITNESS_KEY_ID};
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_SETTINGS) {
+        *ret = (struct parts){DIRECTORY_SETTINGS, "", entry->settings->scope};
     }
 }
 
@@ -249,6 +251,8 @@ bool directory_entry_is_whole(const Redoubt__DirectoryEntry *entry) {
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_POLICY || policy_is_whole(entry->policy)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_GROUP || group_is_whole(entry->group)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_GROUP_ID || group_id_is_whole(entry->group_id)) &&
+           (who != REDOUBT__DIRECTORY_ENTRY__WHO_SETTINGS ||
+            tags_are_whole(entry->settings->values, entry->settings->n_values)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE || machine_is_whole(entry->machine)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_INSTANCE_PROFILE ||
             profile_is_whole(entry->instance_profile)) &&

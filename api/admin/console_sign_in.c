@@ -115,8 +115,8 @@ static enum errc admit(struct task *task) {
 static enum errc find_provider(struct task *task, const char *account, const char *issuer) {
     struct work *work = task->work;
 
-    work->call.flow.provider =
-        web_providers_find_console(task->service->web_providers, account, issuer);
+    work->call.providers = task->service->web_providers; /* a reload can replace them */
+    work->call.flow.provider = web_providers_find_console(work->call.providers, account, issuer);
     return work->call.flow.provider != NULL
                ? OK
                : err_set(task->err, ERR_RESOURCE_NOT_FOUND,
@@ -259,7 +259,7 @@ static enum errc write_start(struct task *task) {
     flow.nonce = random_text(task);
     flow.verifier = random_text(task);
     buf_init(&text, CODE_FLOW_REQUEST);
-    code_flow_write_redirect(task->service->web_providers, &flow, &work->call.endpoints, &text);
+    code_flow_write_redirect(work->call.providers, &flow, &work->call.endpoints, &text);
     flow.redirect_uri = task_keep_text(task, &text);
     if (flow.state == NULL || flow.nonce == NULL || flow.verifier == NULL ||
         flow.redirect_uri == NULL) {
@@ -305,7 +305,7 @@ static enum errc start(struct task *task) {
                        ". Only localhost and loopback addresses may use http.");
     }
     work->call.flow.redirect_uri = in->redirect_uri;
-    return web_providers_endpoints(task->service->web_providers, work->call.flow.provider,
+    return web_providers_endpoints(work->call.providers, work->call.flow.provider,
                                    &work->call.endpoints)
                ? write_start(task)
                : task_sign_in(task, &work->call, write_start);

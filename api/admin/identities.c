@@ -28,10 +28,12 @@ enum {
     SECRETS_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS,
 };
 
-#define APPLY_IN(X)  IN_DOCUMENT(X) IN_HOW(X, F_NONE)
-#define CALL_IN(X)   IN_HOW(X, F_NONE) IN_ACCOUNT(X) IN_DOCUMENT(X)
-#define EXPORT_IN(X) IN_ACCOUNT(X) IN_SECRET(X, F_NONE) IN_AFTER(X)
-#define IN(X)        APPLY_IN(X) EXPORT_IN(X)
+#define APPLY_IN(X) IN_DOCUMENT(X) IN_HOW(X, F_NONE)
+#define CALL_IN(X)  IN_HOW(X, F_NONE) IN_ACCOUNT(X) IN_DOCUMENT(X)
+#define EXPORT_IN(X)                                                                               \
+    IN_ACCOUNT(X)                                                                                  \
+    IN_SECRET(X, F_NONE) IN_AFTER(X) OP_PLAIN(X, BOOL, roles_anywhere, "roles_anywhere")
+#define IN(X) APPLY_IN(X) EXPORT_IN(X)
 DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(apply, APPLY_IN)
 OP_IN_SUBSET(call, CALL_IN)
@@ -253,7 +255,8 @@ static enum errc export_identities(struct task *task) {
     const struct in *in = task->in;
     const struct identity_choice choice = {.account = admin_text_or_null(in->account),
                                            .entry = admin_text_or_null(in->secret),
-                                           .after = in->after};
+                                           .after = in->after,
+                                           .has_anywhere = in->roles_anywhere.value};
 
     return identity_export(task->view, &choice, task->body);
 }

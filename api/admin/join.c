@@ -167,13 +167,19 @@ static enum errc add_node(struct task *task) {
 static enum errc sign_certificate(struct task *task) {
     const struct service *service = task->service;
     const struct in *in = task->in;
+    const struct tls_order order = {.ca_cert_path = service->peer_ca,
+                                    .ca_key_path = service->peer_ca_key,
+                                    .region = service->region,
+                                    .node = admin_id(in->id)};
     struct buf pem;
     struct err cause;
 
+    if (order.ca_key_path == NULL) { /* a reload has just removed the setting */
+        return ERR_UNAVAILABLE;
+    }
     buf_init(&pem, CERTIFICATE_MAX);
     const enum errc code =
-        tls_request_sign(service->peer_ca, service->peer_ca_key, (const uint8_t *)in->request,
-                         strlen(in->request), service->region, admin_id(in->id), &pem, &cause);
+        tls_request_sign(&order, (const uint8_t *)in->request, strlen(in->request), &pem, &cause);
     task->work = code == OK ? arena_strndup(task->arena, (const char *)pem.data, pem.len) : NULL;
     buf_fini(&pem);
     return code == OK ? op_done(task->context)

@@ -2,6 +2,7 @@
 
 #include "api/secretsmanager/cross_account.h"
 #include "api/secretsmanager/op_group.h"
+#include "api/status/at_risk.h"
 #include "api/status/rotation_read.h"
 #include "state/commands/rotation.h"
 #include "storage/groups/group_role.h"
@@ -124,6 +125,9 @@ enum errc browse_facts_of(struct op_context *context, const struct browse_rights
     add_rotation(secret, context->now_ms, is_granted || rights->lists_rotations, ret);
     ret->is_in[BROWSE_ALL] = true;
     ret->is_in[BROWSE_DELETED] = secret->has_deletion_ms;
+    ret->is_in[BROWSE_AT_RISK] =
+        !ret->hides_replicas &&
+        secret_protection(groups, context->account, secret, links) == SECRET_AT_RISK;
     ret->is_in[BROWSE_FAILING] =
         ret->is_in[BROWSE_REPLICA_FAILED] || ret->is_in[BROWSE_ROTATION_FAILING];
     return code;

@@ -17,7 +17,8 @@
     X(ROTATING, "Rotating")                                                                        \
     X(REPLICATED, "Replicated")                                                                    \
     X(REPLICA, "Replica")                                                                          \
-    X(DELETED, "Deleted")
+    X(DELETED, "Deleted")                                                                          \
+    X(AT_RISK, "AtRisk")
 
 enum browse_state {
 #define X(symbol, name) BROWSE_##symbol,

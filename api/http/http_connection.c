@@ -312,6 +312,17 @@ static void connection_shed(struct connection *connection) {
     exchange_reply_unavailable(connection->exchange, 503, "This node is overloaded. Try again.");
 }
 
+/* The list of balancers can change while a connection is open. */
+static bool connection_is_from_balancer(struct connection *connection) {
+    const char *balancers = connection->listener->options.forwarded_for_from;
+
+    if (balancers != connection->balancers) {
+        connection->balancers = balancers;
+        connection->is_from_balancer = proxied_is_listed(balancers, connection->remote);
+    }
+    return connection->is_from_balancer;
+}
+
 /* Returns false if the request has been refused. The balancer's own address must not stand in for
  * a client's, because a policy may trust the balancer's network. */
 static bool connection_find_client(struct connection *connection) {
@@ -321,8 +332,7 @@ static bool connection_find_client(struct connection *connection) {
     char remote[REMOTE_TEXT];
 
     memcpy(remote, connection->remote, sizeof(remote));
-    if (proxied_read_forwarded(exchange_request(exchange),
-                               connection->listener->options.forwarded_for_from, remote,
+    if (proxied_read_forwarded(exchange_request(exchange), connection->balancers, remote,
                                &is_encrypted)) {
         exchange_set_client(exchange, remote, is_encrypted);
         return true;
@@ -347,7 +357,7 @@ static void connection_dispatch(struct connection *connection) {
     connection_move(connection, CONNECTION_BUSY);
     if (connection->is_overdue) {
         connection_shed(connection);
-    } else if (!connection->is_from_balancer || connection_find_client(connection)) {
+    } else if (!connection_is_from_balancer(connection) || connection_find_client(connection)) {
         connection->worker->admission.n_begun++;
         options->handler(connection->exchange, options->arg);
     }
@@ -572,8 +582,6 @@ static bool connection_read_proxy_header(struct connection *connection, enum err
         http_socket_consume(socket, used);
         connection->awaits_proxy_header = false;
         connection->has_proxy_header = true;
-        connection->is_from_balancer =
-            proxied_is_listed(connection->listener->options.forwarded_for_from, connection->remote);
         return true;
     }
     if (header == PROXY_HEADER_INVALID) {
@@ -719,8 +727,6 @@ void connection_open(struct worker *worker, size_t listener_index, int fd,
     remote_text(fd, remote, connection->remote);
     connection->awaits_proxy_header =
         proxied_is_listed(listener->options.proxy_protocol_from, connection->remote);
-    connection->is_from_balancer =
-        proxied_is_listed(listener->options.forwarded_for_from, connection->remote);
     CHECK(evtimer_assign(&connection->timer, worker->base, connection_on_timer, connection) == 0);
     LIST_INSERT_HEAD(&worker->open, connection, link);
     worker->n_connections[listener_index]++;

@@ -169,6 +169,7 @@ struct connection {
     bool awaits_proxy_header; /* the input begins with a header of the PROXY protocol */
     bool has_proxy_header;    /* the connection began with such a header */
     bool is_from_balancer;    /* X-Forwarded-For names the client */
+    const char *balancers;    /* the list from which `is_from_balancer` was derived */
     int64_t opened_ms;        /* on the monotonic clock */
     char remote[REMOTE_TEXT];
     char peer_region[LIMIT_REGION_NAME + 1];

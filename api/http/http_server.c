@@ -219,6 +219,28 @@ void http_server_set_tls(struct http_server *server, size_t listener, struct tls
     server->listeners[listener]->options.tls = tls;
 }
 
+void http_server_set_balancers(struct http_server *server, size_t listener,
+                               const char *proxy_protocol_from, const char *forwarded_for_from) {
+    CHECK(listener < server->n_listeners);
+    server->listeners[listener]->options.proxy_protocol_from = proxy_protocol_from;
+    server->listeners[listener]->options.forwarded_for_from = forwarded_for_from;
+}
+
+/* Each worker stops watching a socket when it finds it shut down. */
+static void listener_shut_down(const struct listener *listener) {
+    for (size_t i = 0; i < listener->n_fds; i++) {
+        (void)shutdown(listener->fds[i], SHUT_RD);
+    }
+}
+
+void http_server_stop_listening(struct http_server *server, unsigned label) {
+    for (size_t i = 0; i < server->n_listeners; i++) {
+        if (server->listeners[i]->options.label == label) {
+            listener_shut_down(server->listeners[i]);
+        }
+    }
+}
+
 /* --- running --- */
 
 /* Ends the threads of the first `count` workers. */
@@ -277,9 +299,7 @@ void http_server_drain(struct http_server *server, unsigned grace_ms) {
     /* New clients are refused from now on, not left waiting in the queue until the sockets close.
      */
     for (size_t i = 0; i < server->n_listeners; i++) {
-        for (size_t j = 0; j < server->listeners[i]->n_fds; j++) {
-            (void)shutdown(server->listeners[i]->fds[j], SHUT_RD);
-        }
+        listener_shut_down(server->listeners[i]);
     }
     CHECK(pthread_mutex_lock(&server->lock) == 0);
     while (server->n_drained < server->n_workers) {

@@ -52,7 +52,7 @@ struct listener_options {
        that time, the listener keeps no connection for longer than a few seconds. */
     const _Atomic uint64_t *fit_until_ms;
     /* These are the networks of trusted balancers (http_proxied.h). Each is borrowed, or NULL. */
-    const char *proxy_protocol_from, *forwarded_for_from;
+    const char *_Atomic proxy_protocol_from, *_Atomic forwarded_for_from;
     exchange_handler_fn *handler;
     void *arg;
     struct http_timeouts timeouts;
@@ -73,6 +73,12 @@ unsigned http_server_port(const struct http_server *server, size_t listener);
 /* Gives the n-th listener a TLS context that did not yet exist when the port was bound. Call this
  * before the start. Borrows the context. */
 void http_server_set_tls(struct http_server *server, size_t listener, struct tls_context *tls);
+/* Replaces the n-th listener's trusted balancers. Both texts are borrowed until the server ends.
+ * Open connections keep the client that the PROXY protocol has named. Any thread. */
+void http_server_set_balancers(struct http_server *server, size_t listener,
+                               const char *proxy_protocol_from, const char *forwarded_for_from);
+/* Frees the ports of the listeners with this label. Their open connections stay. */
+void http_server_stop_listening(struct http_server *server, unsigned label);
 MUSTCHECK enum errc http_server_start(struct http_server *server, struct err *err);
 /* Stop accepting, let exchanges in flight be answered for up to `grace_ms`, then close all
  * connections. The threads stay and run what is posted: between this and http_server_stop the

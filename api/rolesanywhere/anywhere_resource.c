@@ -187,9 +187,8 @@ enum errc anywhere_begin(struct op_context *context, const struct anywhere_kind 
     Redoubt__AnywhereResource *resource = arena_alloc(context->arena, sizeof(*resource));
     Redoubt__DirectoryEntry *entry = arena_alloc(context->arena, sizeof(*entry));
     char *id = arena_alloc(context->arena, UUID_TEXT);
-    Redoubt__DirectoryEntry *taken = NULL;
 
-    *ret = (struct anywhere_item){iam_change_new(context), entry, resource};
+    *ret = (struct anywhere_item){iam_change_new(context), entry, resource, NULL};
     if (resource == NULL || entry == NULL || id == NULL || ret->change == NULL) {
         (void)err_default(context->err, ERR_NO_MEMORY);
         return ERR_NO_MEMORY;
@@ -197,6 +196,7 @@ enum errc anywhere_begin(struct op_context *context, const struct anywhere_kind 
     redoubt__directory_entry__init(entry);
     redoubt__anywhere_resource__init(resource);
     world_uuid(context->world, id);
+    id = in->chosen_id != NULL ? op_lend(in->chosen_id) : id;
     resource->account = op_lend(context->account);
     resource->id = id;
     resource->arn = new_arn(context, kind->kind, id);
@@ -204,12 +204,18 @@ enum errc anywhere_begin(struct op_context *context, const struct anywhere_kind 
     resource->has_enabled = resource->has_created_ms = resource->has_updated_ms = true;
     resource->enabled = in->enabled.value;
     resource->created_ms = resource->updated_ms = context->now_ms;
-    enum errc code = iam_read(context, ret->change, kind->kind, id, &taken);
+    enum errc code = iam_read(context, ret->change, kind->kind, id, &ret->replaced);
 
-    if (code == OK && taken != NULL) { /* the request is prepared again, with another id */
+    if (ret->replaced != NULL &&
+        in->chosen_id == NULL) { /* it is prepared again, with another id */
         return err_default(context->err, ERR_OUTDATED);
     }
-    code = code == OK && kind->quota > 0 ? check_quota(context, kind) : code;
+    if (ret->replaced != NULL) {
+        resource->arn = resource_of(ret->replaced)->arn;
+        resource->created_ms = resource_of(ret->replaced)->created_ms;
+    } else if (code == OK && kind->quota > 0) {
+        code = check_quota(context, kind);
+    }
     code = code == OK ? anywhere_add_tags(context, &in->tags, resource) : code;
     return code == OK ? op_done(context) : code;
 }

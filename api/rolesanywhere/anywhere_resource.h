@@ -44,6 +44,9 @@ struct anywhere_request {
     struct str_list specifiers;
     const char *anchor_arn;
     struct secret *crl_data;
+    /* No request has this member. `redoubt apply` sets it to create a resource with this id, or to
+     * replace the one that has it. */
+    const char *chosen_id;
 };
 
 /* One struct has the members with which replies describe a resource of any kind. */
@@ -85,6 +88,7 @@ struct anywhere_item {
     struct iam_change *change; /* NULL in a READ */
     Redoubt__DirectoryEntry *entry;
     Redoubt__AnywhereResource *resource; /* a part of `entry` */
+    Redoubt__DirectoryEntry *replaced;   /* see `chosen_id`; otherwise NULL */
 };
 
 /* Finds the resource that the request names. In a WRITE, the function also begins a change. Fails

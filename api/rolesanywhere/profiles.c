@@ -341,7 +341,8 @@ static enum errc create(struct op_context *context, const void *in_any, struct o
     }
     redoubt__anywhere_profile__init(profile);
     profile->resource = item.resource;
-    profile->created_by = op_lend(context->caller->arn);
+    profile->created_by = item.replaced != NULL ? item.replaced->anywhere_profile->created_by
+                                                : op_lend(context->caller->arn);
     profile->has_duration_seconds = profile->has_requires_instance_properties = true;
     profile->duration_seconds = USUAL_DURATION_S;
     profile->requires_instance_properties = in->requires_instance_properties.value;

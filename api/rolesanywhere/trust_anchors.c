@@ -204,6 +204,10 @@ static enum errc create(struct op_context *context, const void *in_any, struct o
     anchor->resource = item.resource;
     item.entry->who_case = REDOUBT__DIRECTORY_ENTRY__WHO_TRUST_ANCHOR;
     item.entry->trust_anchor = anchor;
+    if (item.replaced != NULL) { /* the revocation lists stay in force */
+        *anchor = *item.replaced->trust_anchor;
+        anchor->resource = item.resource;
+    }
     code = set_source(context, in->source, anchor);
     code = code == OK ? refuse_distribution_points(context, in) : code;
     code = code == OK ? set_notifications(context, &in->notifications, anchor) : code;

@@ -2,6 +2,7 @@
 
 #include "api/access/lockout.h"
 #include "api/peer/primaries_endpoint.h"
+#include "api/status/at_risk.h"
 #include "api/status/history.h"
 #include "api/status/key_drift.h"
 #include "api/status/replication_report.h"
@@ -234,19 +235,22 @@ static void count_lockout(struct round *round, const struct name_place *place,
     }
 }
 
-/* A copy in another account is not counted, because its source stands for it. */
-static void count_unreplicated(struct round *round, const struct name_place *place,
-                               const Redoubt__Secret *secret) {
-    const Redoubt__Group *group = groups_find_secret(round->groups, place->account, place->name);
-    struct view_links links;
+static void count_protection(struct round *round, const struct name_place *place,
+                             const Redoubt__Secret *secret) {
+    struct census_result *result = &round->result;
+    struct view_links links = {.n = 0};
 
-    if (secret->account_origin != NULL ||
-        (secret->group != NULL && group != NULL && group->config->n_members > 1)) {
+    if (secret_protection(round->groups, place->account, secret, &links) != SECRET_AT_RISK) {
         return;
     }
     round->code = view_links(round->view, place->account, place->name, &links);
     if (round->code == OK) {
-        round->result.unreplicated += links.n == 0;
+        const bool is_at_risk =
+            secret_protection(round->groups, place->account, secret, &links) == SECRET_AT_RISK;
+
+        result->unreplicated += links.n == 0;
+        result->secrets_at_risk += is_at_risk;
+        result->replicated += !is_at_risk;
         view_links_free(&links);
     }
 }
@@ -284,7 +288,7 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
         result->rotations_failing += run != NULL && run->failures > 0;
         result->copies_failed += copy != NULL && copy->failure != NULL && !copy->detached;
         result->ungrouped += is_ungrouped(round, place, secret);
-        count_unreplicated(round, place, secret);
+        count_protection(round, place, secret);
         if (secret->kms_key_id != NULL && round->code == OK) {
             count_key_drift(round, place, secret);
         }
@@ -316,6 +320,33 @@ static enum errc scan_page(void *arg, struct view *view, bool *ret_has_more) {
     return code == OK && round->fingerprints.failed ? ERR_NO_MEMORY : code;
 }
 
+static bool count_key(void *arg, const char *account, const Redoubt__Key *key) {
+    struct round *round = arg;
+
+    round->result.keys_at_risk += key_is_at_risk(round->groups, key);
+    (void)snprintf(round->last.account, sizeof(round->last.account), "%s", account);
+    (void)snprintf(round->last.name, sizeof(round->last.name), "%s", key->id);
+    return ++round->n_in_turn < PRIMARIES_TURN;
+}
+
+static enum errc scan_keys(void *arg, struct view *view, bool *ret_has_more) {
+    struct round *round = arg;
+    const struct name_place after = round->last;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    enum errc code = view_groups(view, &groups);
+
+    view_spare_cache(view);
+    round->groups = groups;
+    round->n_in_turn = 0;
+    if (code == OK) {
+        code = after.account[0] != '\0'
+                   ? view_each_key_behind(view, after.account, after.name, count_key, round)
+                   : view_each_key(view, NULL, "", count_key, round);
+    }
+    *ret_has_more = round->n_in_turn == PRIMARIES_TURN;
+    return code;
+}
+
 /* --- the results --- */
 
 static void publish(struct census *census, const struct census_result *result) {
@@ -327,6 +358,8 @@ static void publish(struct census *census, const struct census_result *result) {
     metric_set(METRIC_COPIES_FAILED, (int64_t)result->copies_failed);
     metric_set(METRIC_SECRETS_LOCKED, (int64_t)result->locked);
     metric_set(METRIC_SECRETS_UNREPLICATED, (int64_t)result->unreplicated);
+    metric_set(METRIC_SECRETS_AT_RISK, (int64_t)result->secrets_at_risk);
+    metric_set(METRIC_KEYS_AT_RISK, (int64_t)result->keys_at_risk);
     metric_unset(METRIC_DUPLICATE_PRIMARIES);
     for (size_t i = 0; i < result->n_peers; i++) {
         metric_set_at(METRIC_DUPLICATE_PRIMARIES,
@@ -339,7 +372,8 @@ static void forget(struct census *census) {
     static const enum metric gauges[] = {
         METRIC_PROMOTED_ELSEWHERE,  METRIC_ROTATIONS_FAILING, METRIC_COPIES_FAILED,
         METRIC_DUPLICATE_PRIMARIES, METRIC_SHIP_PAUSED,       METRIC_SHIP_UNCONFIRMED,
-        METRIC_SHIP_WITHOUT_PEER,   METRIC_SECRETS_LOCKED,    METRIC_SECRETS_UNREPLICATED};
+        METRIC_SHIP_WITHOUT_PEER,   METRIC_SECRETS_LOCKED,    METRIC_SECRETS_UNREPLICATED,
+        METRIC_SECRETS_AT_RISK,     METRIC_KEYS_AT_RISK};
 
     lock(census);
     census->result.counted_ms = 0;
@@ -468,6 +502,8 @@ static enum errc run_round(struct round *round) {
         peer_regions_each(service->regions, add_peer, &round->result);
     }
     code = code == OK ? job_scan(round->job, 0, scan_page, round) : code;
+    round->last.account[0] = '\0';
+    code = code == OK ? job_scan(round->job, 0, scan_keys, round) : code;
     code = code == OK ? group_conflicts_count(service->engine, &round->result.conflicts) : code;
     round->cost_ms = now_ms(census) - began_ms;
     if (code != OK) {

@@ -35,8 +35,9 @@ struct census_result {
     uint64_t rotations_failing;
     uint64_t copies_failed; /* failed copies of secrets to other accounts */
     uint64_t unreplicated;  /* writable secrets that no other region has a copy of */
-    uint64_t keys_differ;   /* secrets whose KMS keys differ between members (key_drift.h) */
-    uint64_t ungrouped; /* secrets under a group's prefix that this region has kept for itself */
+    uint64_t secrets_at_risk, replicated, keys_at_risk; /* see at_risk.h */
+    uint64_t keys_differ; /* secrets whose KMS keys differ between members (key_drift.h) */
+    uint64_t ungrouped;   /* secrets under a group's prefix that this region has kept for itself */
     struct group_conflicts conflicts;
     /* The numbers of secrets whose resource policy denies reads to everybody (`locked`), or denies
      * only other actions to everybody (`partly_locked`). See lockout.h. */

@@ -7,6 +7,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SELF struct settings_report
+static const struct json_member settings_members[] = {
+    {"refused", MEMBER_TEXT, AT(refused)},
+    {"overridden", MEMBER_TEXT, AT(overridden)},
+    {"digests", MEMBER_TEXT, AT(digests)},
+    {"api_hosts", MEMBER_TEXT, AT(hosts)},
+    {"audit_copy", MEMBER_BOOL, AT(has_audit_copy)},
+    {"renewal_failing", MEMBER_FLAG, AT(is_renewal_failing)},
+};
+static const struct json_struct settings_json = JSON_STRUCT(settings_members);
+#undef SELF
+
 #define SELF struct overview_node_checks
 static const struct json_member node_checks_members[] = {
     {"reported", MEMBER_FLAG, AT(is_there)},
@@ -31,6 +43,9 @@ static const struct json_member node_checks_members[] = {
     {"unrecorded_5m", MEMBER_COUNT, AT(unrecorded)},
     {"audit_records_missed_15m", MEMBER_COUNT, AT(records_missed)},
     {"leader_changes_15m", MEMBER_COUNT, AT(leader_changes)},
+    {"settings", MEMBER_STRUCT, AT(settings), HAS(settings.is_there), .of = &settings_json},
+    {"backup_target_unusable", MEMBER_FLAG, AT(is_backup_target_unusable)},
+    {"authority_ends", MEMBER_POSITIVE, AT(authority_ends_s)},
 };
 static const struct json_struct node_checks_json = JSON_STRUCT(node_checks_members);
 #undef SELF
@@ -82,6 +97,15 @@ static const struct json_member key_failure_members[] = {
 static const struct json_struct key_failure_json = JSON_STRUCT(key_failure_members);
 #undef SELF
 
+#define SELF struct overview_risks
+static const struct json_member risks_members[] = {
+    {"secrets", MEMBER_COUNT, AT(secrets)},
+    {"replicated_secrets", MEMBER_COUNT, AT(replicated)},
+    {"keys", MEMBER_COUNT, AT(keys)},
+};
+static const struct json_struct risks_json = JSON_STRUCT(risks_members);
+#undef SELF
+
 #define SELF struct overview_checks
 static const struct json_member checks_members[] = {
     {"reported", MEMBER_FLAG, AT(is_there)},
@@ -90,6 +114,7 @@ static const struct json_member checks_members[] = {
     {"rotations_failing", MEMBER_COUNT, AT(rotations_failing)},
     {"copies_failed", MEMBER_COUNT, AT(copies_failed)},
     {"secrets_without_replica", MEMBER_COUNT, AT(unreplicated)},
+    {"at_risk", MEMBER_STRUCT, AT(risks), HAS(risks.is_there), .of = &risks_json},
     {"secrets_locked", MEMBER_POSITIVE, AT(locked)},
     {"secrets_partly_locked", MEMBER_POSITIVE, AT(partly_locked)},
     {"secrets_with_differing_keys", MEMBER_POSITIVE, AT(keys_differ)},
@@ -200,6 +225,8 @@ static const struct json_member overview_members[] = {
     {"problems_omitted", MEMBER_POSITIVE, AT(n_omitted)},
     {"notices", MEMBER_ITEMS, AT(notices), COUNT(n_notices), HAS(has_notices),
      .max = OVERVIEW_PROBLEMS, .of = &problem_json},
+    {"losses", MEMBER_ITEMS, AT(losses), COUNT(n_losses), HAS(has_losses), .max = OVERVIEW_PROBLEMS,
+     .of = &problem_json},
 };
 const struct json_struct overview_json = JSON_STRUCT(overview_members);
 #undef SELF
@@ -246,4 +273,5 @@ void overview_fini(struct overview *overview) {
     free(overview->links);
     free(overview->problems);
     free(overview->notices);
+    free(overview->losses);
 }

@@ -3,6 +3,7 @@
 #ifndef API_STATUS_OVERVIEW_H
 #define API_STATUS_OVERVIEW_H
 
+#include "api/shared_settings.h"
 #include "api/status/group_summary.h"
 #include "api/status/history.h"
 #include "api/status/replication_report.h"
@@ -44,6 +45,10 @@ struct overview_node_checks {
     uint64_t unrecorded;
     uint64_t records_missed; /* records that sinks missed in the last 15 minutes */
     uint64_t leader_changes; /* in the last 15 minutes */
+    /* Releases 0.3.0 and earlier do not report the following members. */
+    struct settings_report settings;
+    bool is_backup_target_unusable;
+    int64_t authority_ends_s; /* 0 if unknown */
 };
 
 /* The disk, certificate and version fields are valid only if `answers` is set. */
@@ -82,6 +87,12 @@ struct overview_key_failure {
     int64_t failing_ms; /* from the first failed attempt to the latest one */
 };
 
+/* The numbers of things that the loss of a region would take away (at_risk.h). */
+struct overview_risks {
+    bool is_there; /* false in releases 0.3.0 and earlier */
+    uint64_t secrets, replicated, keys;
+};
+
 /* Facts that only a region's leader reports. Releases 0.2.0 and earlier report none of them. */
 struct overview_checks {
     bool is_there;      /* false if the leader did not report */
@@ -89,7 +100,8 @@ struct overview_checks {
     uint64_t promoted_elsewhere, rotations_failing, copies_failed;
     uint64_t unreplicated; /* writable secrets that no other region has a copy of */
     uint64_t locked, partly_locked, keys_differ,
-        ungrouped;                   /* numbers of secrets; see struct census_result */
+        ungrouped; /* numbers of secrets; see struct census_result */
+    struct overview_risks risks;
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;
     bool compares;           /* [peer] compare_interval is not 0 */
@@ -205,7 +217,10 @@ struct overview {
     uint64_t n_omitted;               /* problems for which the list had no room */
     struct overview_problem *notices; /* owned: findings that are only informational */
     size_t n_notices;
-    bool has_notices; /* false in responses from releases 0.2.0 and earlier */
+    bool has_notices;                /* false in responses from releases 0.2.0 and earlier */
+    struct overview_problem *losses; /* owned: what the loss of each region would cost */
+    size_t n_losses;
+    bool has_losses; /* false in responses from releases 0.3.0 and earlier */
 };
 
 /* Returns the time for comparisons with certificates and with outside services. */
@@ -242,7 +257,8 @@ void overview_merge_arrivals(struct overview_region *region, const struct overvi
 /* Fills in `links` from `regions` and `relayed`. Can fail with ERR_NO_MEMORY. */
 MUSTCHECK enum errc overview_conclude_links(struct overview *overview);
 
-/* Evaluates `regions`, and fills in `problems` and `notices`. Can fail with ERR_NO_MEMORY. */
+/* Evaluates `regions`, and fills in `problems`, `notices` and `losses`. Can fail with
+ * ERR_NO_MEMORY. */
 MUSTCHECK enum errc overview_judge(struct overview *overview);
 
 #endif

@@ -36,6 +36,16 @@ static void list_label(char *list, size_t size, enum metric_dimension dimension,
     }
 }
 
+static bool is_backup_target_unusable(const struct service *service) {
+    struct backup_manager *manager = service->backups;
+    struct backup_status status = {.is_unusable = false};
+
+    if (manager != NULL) {
+        backup_manager_status(manager, &status);
+    }
+    return status.is_unusable;
+}
+
 void overview_node_checks_read(const struct service *service, const struct node_status *status,
                                struct overview_node_checks *ret) {
     struct census *census = census_of(service);
@@ -79,6 +89,9 @@ void overview_node_checks_read(const struct service *service, const struct node_
     ret->unrecorded = census_increase(census, CENSUS_UNRECORDED, 5);
     ret->records_missed = census_increase(census, CENSUS_RECORDS_MISSED, 15);
     ret->leader_changes = census_increase(census, CENSUS_LEADER_CHANGES, 15);
+    settings_board_read(service->settings, &ret->settings);
+    ret->authority_ends_s = atomic_load(&service->telemetry->expiry[METRIC_CERTIFICATE_AUTHORITY]);
+    ret->is_backup_target_unusable = is_backup_target_unusable(service);
 }
 
 enum errc overview_node_samples_read(const struct service *service, int64_t history_until_ms,
@@ -186,6 +199,10 @@ static void add_census(const struct census_result *result, struct overview_check
     checks->rotations_failing = result->rotations_failing;
     checks->copies_failed = result->copies_failed;
     checks->unreplicated = result->unreplicated;
+    checks->risks = (struct overview_risks){.is_there = true,
+                                            .secrets = result->secrets_at_risk,
+                                            .replicated = result->replicated,
+                                            .keys = result->keys_at_risk};
     checks->locked = result->locked;
     checks->partly_locked = result->partly_locked;
     checks->keys_differ = result->keys_differ;

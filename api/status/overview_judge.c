@@ -1,4 +1,4 @@
-/* Builds the lists of problems and notices, and checks each region's nodes, backups and secrets. */
+/* Builds the lists of findings, and checks each region's nodes, backups and secrets. */
 #include "api/status/overview_judge.h"
 
 #include "base/print.h"
@@ -13,6 +13,7 @@
 enum {
     DAY_S = 24 * 60 * 60,
     CERTIFICATE_WARNING_S = 14 * DAY_S,
+    AUTHORITY_WARNING_S = 365 * DAY_S,
     BACKUP_LATE_MS = 5 * MINUTE_MS,
     FIRST_VERIFICATION_MS = 60 * MINUTE_MS, /* time allowed for the first test restore */
     LOW_DISK_SHARE = 10,                    /* a disk is low if less than a tenth is free */
@@ -21,8 +22,6 @@ enum {
     UNSERVED_SHARE = 20,   /* at most one request in 20 may fail */
     UNSERVED_MIN = 10,     /* fewer failures are ignored, as an election can cause them */
 };
-
-enum severity { SEVERITY_NOTICE, SEVERITY_WARNING, SEVERITY_URGENT };
 
 static const struct {
     const char *name;
@@ -63,10 +62,15 @@ static void insert_problem(struct overview *overview, const struct overview_prob
 static void store_draft(struct judge *judge) {
     struct overview *overview = judge->overview;
 
-    if (judge->is_notice && overview->n_notices < OVERVIEW_PROBLEMS) {
-        overview->notices[overview->n_notices++] = judge->draft;
-    } else if (!judge->is_notice && judge->draft.kind[0] != '\0') {
+    if (judge->draft.kind[0] == '\0') {
+        return;
+    }
+    if (judge->severity >= SEVERITY_WARNING) {
         insert_problem(overview, &judge->draft);
+    } else if (judge->severity == SEVERITY_NOTICE && overview->n_notices < OVERVIEW_PROBLEMS) {
+        overview->notices[overview->n_notices++] = judge->draft;
+    } else if (judge->severity == SEVERITY_LOSS && overview->n_losses < OVERVIEW_PROBLEMS) {
+        overview->losses[overview->n_losses++] = judge->draft;
     }
 }
 
@@ -74,7 +78,7 @@ struct overview_problem *judge_begin(struct judge *judge, enum problem_kind kind
     struct overview_problem *draft = &judge->draft;
 
     store_draft(judge);
-    judge->is_notice = kinds[kind].severity == SEVERITY_NOTICE;
+    judge->severity = kinds[kind].severity;
     *draft = (struct overview_problem){.is_urgent = kinds[kind].severity == SEVERITY_URGENT,
                                        .node = judge->node};
     (void)snprintf(draft->kind, sizeof(draft->kind), "%s", kinds[kind].name);
@@ -111,6 +115,11 @@ static void judge_certificate(struct judge *judge, const struct overview_node *n
     const int64_t left_s = node->ends_s - overview_real_ms(judge->overview) / 1000;
     char many[COUNT_TEXT];
 
+    if (node->checks.settings.is_renewal_failing) {
+        REPORT(judge, PROBLEM_RENEWAL_FAILING, "The node cannot renew one of its certificates.");
+        ADVISE(judge, "Set [peer] ca_key on a node that has the authority's key. The log event "
+                      "server.renewal_failed gives the reason.");
+    }
     if (node->ends_s == 0 || left_s > CERTIFICATE_WARNING_S) {
         return;
     }
@@ -304,6 +313,15 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
     judge_audit(judge, node);
     judge_certificate(judge, node);
     judge_node_checks(judge, node);
+    judge_settings(judge, &node->checks.settings);
+    /* If the leader fails too, the target is the cause, and judge_backup reports it. */
+    if (node->checks.is_backup_target_unusable && judge->region->checks.is_backup_known &&
+        !judge->region->backup.is_failing) {
+        REPORT(judge, PROBLEM_BACKUP_TARGET_UNUSABLE,
+               "The node cannot write to the backup target, so backups would stop if it became "
+               "the leader.");
+        ADVISE(judge, "Give it access. The log event backup.target_unusable gives the reason.");
+    }
 }
 
 /* --- the nodes of a region together --- */
@@ -370,6 +388,23 @@ static void judge_group(struct judge *judge) {
                "The region runs at level %u, although all of its nodes support level %u.",
                (unsigned)region->level, (unsigned)level);
         ADVISE(judge, "To finish the upgrade, run in that region: redoubt node raise-level");
+    }
+}
+
+/* The nodes share the authority, so the region gets one notice. */
+static void judge_authority(struct judge *judge) {
+    for (size_t i = 0; i < judge->region->n_nodes; i++) {
+        const int64_t ends_s = judge->region->nodes[i].checks.authority_ends_s;
+        const int64_t left_s = ends_s - overview_real_ms(judge->overview) / 1000;
+        char many[COUNT_TEXT];
+
+        if (ends_s != 0 && left_s > CERTIFICATE_WARNING_S && left_s < AUTHORITY_WARNING_S) {
+            REPORT(judge, PROBLEM_AUTHORITY_ENDING,
+                   "The certificate authority ends in %s, and so do all its certificates.",
+                   count_text(many, (uint64_t)left_s / DAY_S, "day", "days"));
+            ADVISE(judge, "Replace the authority as the manual's page \"Nodes\" describes.");
+            return;
+        }
     }
 }
 
@@ -456,7 +491,7 @@ static void judge_backup(struct judge *judge) {
     judge_backup_objects(judge);
     if (checks->is_there && !checks->has_backup_target) {
         REPORT(judge, PROBLEM_NO_BACKUPS, "The region has no backups.");
-        ADVISE(judge, "Set [backup] target in the configuration of its nodes.");
+        ADVISE(judge, "To begin them: redoubt config set backup.target=PLACE");
     }
 }
 
@@ -553,6 +588,7 @@ static void judge_nodes_and_backups(struct judge *judge) {
     }
     judge->node = 0;
     judge_group(judge);
+    judge_authority(judge);
     if (!region->is_witness) {
         judge_leader_checks(judge);
         judge_backup(judge);
@@ -578,17 +614,19 @@ static void judge_region(struct judge *judge) {
 enum errc overview_judge(struct overview *overview) {
     struct judge judge = {.overview = overview};
 
-    overview->n_problems = overview->n_notices = overview->n_omitted = 0;
-    overview->has_notices = true;
+    overview->n_problems = overview->n_notices = overview->n_losses = overview->n_omitted = 0;
+    overview->has_notices = overview->has_losses = true;
+    overview->losses = calloc(OVERVIEW_PROBLEMS, sizeof(*overview->losses));
     overview->problems = calloc(OVERVIEW_PROBLEMS, sizeof(*overview->problems));
     overview->notices = calloc(OVERVIEW_PROBLEMS, sizeof(*overview->notices));
-    if (overview->problems == NULL || overview->notices == NULL) {
+    if (overview->problems == NULL || overview->notices == NULL || overview->losses == NULL) {
         return ERR_NO_MEMORY;
     }
     judge_conclude_groups(overview);
     for (size_t i = 0; i < overview->n_regions; i++) {
         judge.region = &overview->regions[i];
         judge_region(&judge);
+        judge_losses(&judge);
     }
     /* The links and groups of these regions are covered by the problem that reports the silence. */
     for (size_t i = 0; i < overview->n_relayed; i++) {

@@ -10,13 +10,15 @@
 
 enum { MINUTE_MS = 60 * 1000 };
 
+enum severity { SEVERITY_LOSS, SEVERITY_NOTICE, SEVERITY_WARNING, SEVERITY_URGENT };
+
 struct judge {
     struct overview *overview;
     const struct overview_region *region;
     unsigned voters, working;      /* the region's voters, and how many of them can vote now */
     uint64_t node;                 /* the id of the node that is being evaluated, or 0 */
     struct overview_problem draft; /* the latest finding, which is not in a list yet */
-    bool is_notice;
+    enum severity severity;
 };
 
 /* Stores the previous finding, and returns an empty draft for the next one. */
@@ -62,7 +64,12 @@ void judge_restarts(struct judge *judge, const struct group_summary *group);
 /* Returns true if `a` is the better of two reports of one group. */
 bool judge_knows_more(const struct group_summary *a, const struct group_summary *b);
 
+/* Returns the best report of the identities' group, or NULL if no region is a member. */
+const struct group_summary *judge_find_identities(const struct overview *overview);
 void judge_identities(struct judge *judge);
+void judge_losses(struct judge *judge);
+/* `own` is the report of the node that is being evaluated. */
+void judge_settings(struct judge *judge, const struct settings_report *own);
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);
 

@@ -8,8 +8,7 @@
 
 #include <string.h>
 
-/* Returns the best report of the group, or NULL if no region is a member. */
-static const struct group_summary *find_source(const struct overview *overview) {
+const struct group_summary *judge_find_identities(const struct overview *overview) {
     const struct group_summary *best = NULL;
 
     for (size_t i = 0; i < overview->n_regions; i++) {
@@ -97,7 +96,7 @@ static void judge_protection(struct judge *judge, const struct group_summary *id
 
 void judge_identities(struct judge *judge) {
     const struct identities_summary *own = &judge->region->checks.identities;
-    const struct group_summary *source = find_source(judge->overview);
+    const struct group_summary *source = judge_find_identities(judge->overview);
     char many[COUNT_TEXT];
 
     if (source == &own->group) {

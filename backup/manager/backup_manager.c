@@ -71,19 +71,23 @@ enum errc backup_manager_new(const struct backup_manager_options *options,
     return OK;
 }
 
-/* Only the leader reports backup metrics. */
+static void unset_leader_metrics(void) {
+    static const enum metric gauges[] = {METRIC_BACKUP_LAST,    METRIC_BACKUP_PROVEN,
+                                         METRIC_BACKUP_COUNT,   METRIC_BACKUP_CHECKED,
+                                         METRIC_BACKUP_DAMAGED, METRIC_BACKUP_FAULTS,
+                                         METRIC_BACKUP_LOG_LAG, METRIC_BACKUP_LOG_ENTRIES};
+
+    for (size_t i = 0; i < ARRAY_LEN(gauges); i++) {
+        metric_unset(gauges[i]);
+    }
+}
+
 static void collect(void *arg) {
     struct backup_status status;
 
     backup_manager_status(arg, &status);
-    metric_unset(METRIC_BACKUP_LAST);
-    metric_unset(METRIC_BACKUP_PROVEN);
-    metric_unset(METRIC_BACKUP_COUNT);
-    metric_unset(METRIC_BACKUP_CHECKED);
-    metric_unset(METRIC_BACKUP_DAMAGED);
-    metric_unset(METRIC_BACKUP_FAULTS);
-    metric_unset(METRIC_BACKUP_LOG_LAG);
-    metric_unset(METRIC_BACKUP_LOG_ENTRIES);
+    unset_leader_metrics();
+    metric_set(METRIC_BACKUP_UNUSABLE, status.is_unusable);
     if (!status.leads) {
         return;
     }
@@ -130,15 +134,27 @@ void backup_manager_stop(struct backup_manager *manager) {
     }
 }
 
+static void release_target(struct backup_manager *manager) {
+    manager_forget_log(manager);
+    repository_close(manager->backups.repository);
+    inventory_fini(&manager->backups.checks.inventory);
+    manager->backups = (struct manager_backups){.repository = NULL};
+}
+
 void backup_manager_join(struct backup_manager *manager) {
     if (manager != NULL) {
         if (manager->is_shown) {
             metrics_unregister_collector(collect, manager);
             manager->is_shown = false;
+            unset_leader_metrics();
+            metric_unset(METRIC_BACKUP_UNUSABLE);
+            metric_unset(METRIC_BACKUP_INTERVAL);
+            metric_unset(METRIC_BACKUP_VERIFY_INTERVAL);
         }
         backup_manager_stop(manager);
         ticker_join(&manager->log_ticker);
         ticker_join(&manager->backups_ticker);
+        release_target(manager);
     }
 }
 
@@ -146,9 +162,7 @@ void backup_manager_free(struct backup_manager *manager) {
     if (manager == NULL) {
         return;
     }
-    manager_forget_log(manager);
-    repository_close(manager->backups.repository);
-    inventory_fini(&manager->backups.checks.inventory);
+    release_target(manager);
     CHECK(pthread_mutex_destroy(&manager->lock) == 0);
     free(manager);
 }

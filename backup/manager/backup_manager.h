@@ -78,6 +78,7 @@ MUSTCHECK bool backup_manager_job(struct backup_manager *manager, uint64_t id,
 struct backup_status {
     char target[LIMIT_BACKUP_TARGET]; /* "" if the region has no target */
     bool leads;                       /* if this node is not the leader, the rest may be stale */
+    bool is_unusable;                 /* this follower cannot write to the target */
     /* The log. */
     char series[NUMBERED_NAME];
     uint64_t sent;                /* index of the last entry in the target */

@@ -19,6 +19,7 @@ struct manager_log {
     bool leads;
     uint64_t pause_ms; /* the pause after the last failure, or 0 */
     uint64_t look_ms;  /* when a follower next polls the target for the leader's progress */
+    uint64_t try_ms;   /* when a follower next tries to write to the target */
     /* When this node last saw the log in the target, or failing that, when it became the leader. */
     uint64_t known_ms;
 };

@@ -1,6 +1,7 @@
 /* The log thread sends the region's log to the target. */
 #include "backup/manager/manager_internal.h"
 #include "backup/manifest.h"
+#include "backup/target/target.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "storage/view.h"
@@ -8,7 +9,12 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { ROOT_POLL_MS = 50 };
+enum {
+    ROOT_POLL_MS = 50,
+    TRY_FIRST_MS = 3000, /* a node that becomes the leader sooner tries the target by using it */
+    TRY_AGAIN_MS = 10 * 1000, /* after a failure */
+    TRY_MS = 60 * 60 * 1000,  /* a try writes an object, which a versioned bucket keeps */
+};
 
 void manager_forget_log(struct backup_manager *manager) {
     struct manager_log *log = &manager->log;
@@ -106,8 +112,38 @@ static void hold_log(struct backup_manager *manager) {
         node_hold_log(manager->options.node, last);
         manager->log.known_ms = world_mono_ms(manager->options.world);
     }
+    if (code != OK) {
+        manager->log.try_ms = manager->log.look_ms;
+    }
     name_list_free(&list);
     repository_close(repository);
+}
+
+/* Finds out on a follower whether backups would go on if this node became the leader. */
+static void try_target(struct backup_manager *manager) {
+    const struct target_options options = {.place = manager->options.target,
+                                           .credentials = manager->options.credentials,
+                                           .is_cancelled = &manager->log_ticker.is_stopping,
+                                           .uses_worker = manager->options.uses_worker};
+    char folder[LIMIT_REGION_NAME + 2];
+    struct target *target = NULL;
+    struct err err;
+    enum errc code = target_open(&options, &target, &err);
+
+    (void)snprintf(folder, sizeof(folder), "%s/", manager->options.region);
+    code = code == OK ? target_check(target, folder, &err) : code;
+    target_close(target);
+    manager->log.try_ms =
+        world_mono_ms(manager->options.world) + (code == OK ? TRY_MS : TRY_AGAIN_MS);
+    manager_lock(manager);
+    const bool is_news = code != OK && !manager->status.is_unusable && !manager->is_stopping;
+
+    manager->status.is_unusable = code != OK;
+    manager_unlock(manager);
+    if (is_news) {
+        LOG_WARN("backup.target_unusable", F_STR("target", manager->options.target),
+                 F_STR("error", err.message));
+    }
 }
 
 /* Runs on a follower. Discards what this node knew about the target while it was the leader. */
@@ -118,6 +154,9 @@ static void rest(struct backup_manager *manager) {
     if (manager->log.leads || manager->log.look_ms == 0) {
         /* Delay the first poll, because this node may become the leader soon. */
         manager->log.look_ms = now_ms + LIMIT_BACKUP_LOOK_MS;
+        manager->log.try_ms = now_ms + TRY_FIRST_MS;
+    } else if (now_ms >= manager->log.try_ms) {
+        try_target(manager);
     } else if (now_ms >= manager->log.look_ms) {
         hold_log(manager);
         manager->log.look_ms = now_ms + LIMIT_BACKUP_LOG_LOOK_MS;
@@ -140,6 +179,7 @@ static bool begin(struct backup_manager *manager, uint64_t now_ms) {
     manager_lock(manager);
     is_broken = manager->is_broken;
     manager->status.leads = true;
+    manager->status.is_unusable = false;
     if (!manager->log.leads) {
         manager->safe_ms = 0; /* the previous leader's progress is not known yet */
     }

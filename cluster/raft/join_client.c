@@ -83,6 +83,7 @@ static enum errc perform(CURL *easy, struct join_call *call, struct err *err) {
         const struct curl_wait wait = {.place = call->address,
                                        .timeout_ms = call->timeout_ms,
                                        .connect_ms = LIMIT_PEER_CONNECT_MS,
+                                       .is_cancelled = call->is_cancelled,
                                        .error = error};
         CURLcode code = curl_library_perform(easy, &wait);
         if (code != CURLE_OK) {

@@ -7,6 +7,8 @@
 #include "base/errc.h"
 #include "crypto/tls/tls.h"
 
+#include <stdatomic.h>
+
 enum { JOIN_ANSWER_MAX = 1024 * 1024 };
 
 struct join_call {
@@ -19,6 +21,7 @@ struct join_call {
     const char *path;
     const struct buf *body; /* NULL: none */
     unsigned timeout_ms;
+    const atomic_bool *is_cancelled; /* may be NULL */
     /* Filled. */
     int status;
     enum tls_distrust distrust; /* with ERR_ACCESS_DENIED; NONE: it names another region */

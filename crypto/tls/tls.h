@@ -157,9 +157,8 @@ bool tls_cert_has_host(const char *cert_path, const char *host);
  * signed with its own key, or the key is not EC P-256. */
 MUSTCHECK enum errc tls_request_create(const char *key_path, struct buf *ret_request,
                                        struct err *err);
-MUSTCHECK enum errc tls_request_sign(const char *ca_cert_path, const char *ca_key_path,
-                                     const uint8_t *request, size_t len, const char *region,
-                                     uint64_t node, struct buf *ret_cert, struct err *err);
+MUSTCHECK enum errc tls_request_sign(const struct tls_order *order, const uint8_t *request,
+                                     size_t len, struct buf *ret_cert, struct err *err);
 /* When a certificate ends, seconds since 1970. */
 MUSTCHECK enum errc tls_cert_expiry(const char *cert_path, int64_t *ret, struct err *err);
 /* Why a certificate does not count, whatever it names. */

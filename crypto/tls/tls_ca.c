@@ -1,7 +1,7 @@
 /* The certificate-making half of tls.h: the authority of a deployment and what it signs. */
 #include "base/limits.h"
 #include "base/world.h"
-#include "crypto/tls/tls.h"
+#include "crypto/tls/tls_internal.h"
 #include "crypto/tls/tls_pem.h"
 
 #include <openssl/bn.h>
@@ -102,11 +102,18 @@ static bool add_extensions(X509 *cert, X509 *issuer, const struct extension *ext
     return true;
 }
 
+/* No certificate outlives its authority. */
+static bool limit_life(X509 *cert, const X509 *issuer) {
+    return ASN1_TIME_compare(X509_get0_notAfter(cert), X509_get0_notAfter(issuer)) <= 0 ||
+           X509_set1_notAfter(cert, X509_get0_notAfter(issuer)) == 1;
+}
+
 /* Everything but the signature. `issuer` is the certificate itself for the authority. */
 static bool describe(X509 *cert, X509 *issuer, const char *name, int64_t life_s, EVP_PKEY *key,
                      const struct extension *extensions, size_t n_extensions) {
     return X509_set_version(cert, X509_VERSION_3) == 1 && set_serial(cert) &&
-           set_life(cert, life_s) && set_name(cert, name) && X509_set_pubkey(cert, key) == 1 &&
+           set_life(cert, life_s) && limit_life(cert, issuer) && set_name(cert, name) &&
+           X509_set_pubkey(cert, key) == 1 &&
            X509_set_issuer_name(cert, X509_get_subject_name(issuer)) == 1 &&
            add_extensions(cert, issuer, extensions, n_extensions);
 }
@@ -334,16 +341,25 @@ enum errc tls_pair_make(const struct tls_order *order, struct buf *cert, struct 
                                                                   : err_default(err, ERR_NO_MEMORY);
 }
 
-enum errc tls_request_create(const char *key_path, struct buf *ret_request, struct err *err) {
-    AUTO(free_key) EVP_PKEY *key = EVP_EC_gen(CURVE);
+EVP_PKEY *tls_request_make(BIO *out) {
+    EVP_PKEY *key = EVP_EC_gen(CURVE);
     AUTO(free_request) X509_REQ *request = X509_REQ_new();
+
+    if (key == NULL || request == NULL || X509_REQ_set_version(request, X509_REQ_VERSION_1) != 1 ||
+        X509_REQ_set_pubkey(request, key) != 1 || X509_REQ_sign(request, key, EVP_sha256()) == 0 ||
+        PEM_write_bio_X509_REQ(out, request) != 1) {
+        EVP_PKEY_free(key);
+        return NULL;
+    }
+    return key;
+}
+
+enum errc tls_request_create(const char *key_path, struct buf *ret_request, struct err *err) {
     AUTO(free_bio) BIO *bio = BIO_new(BIO_s_mem());
+    AUTO(free_key) EVP_PKEY *key = bio != NULL ? tls_request_make(bio) : NULL;
     enum errc errc;
 
-    if (key == NULL || request == NULL || bio == NULL ||
-        X509_REQ_set_version(request, X509_REQ_VERSION_1) != 1 ||
-        X509_REQ_set_pubkey(request, key) != 1 || X509_REQ_sign(request, key, EVP_sha256()) == 0 ||
-        PEM_write_bio_X509_REQ(bio, request) != 1) {
+    if (key == NULL) {
         return making_failed(err);
     }
     errc = tls_pem_write_key(key_path, key, err);
@@ -372,15 +388,15 @@ static EVP_PKEY *key_of_request(const uint8_t *data, size_t len) {
     return key;
 }
 
-enum errc tls_request_sign(const char *ca_cert_path, const char *ca_key_path,
-                           const uint8_t *request, size_t len, const char *region, uint64_t node,
+enum errc tls_request_sign(const struct tls_order *order, const uint8_t *request, size_t len,
                            struct buf *ret_cert, struct err *err) {
     AUTO(free_cert) X509 *ca = NULL;
     AUTO(free_key) EVP_PKEY *ca_key = NULL;
     AUTO(free_cert) X509 *cert = NULL;
     AUTO(free_key) EVP_PKEY *key = NULL;
     AUTO(free_bio) BIO *bio = BIO_new(BIO_s_mem());
-    enum errc errc = open_authority(ca_cert_path, ca_key_path, region, &ca, &ca_key, err);
+    enum errc errc =
+        open_authority(order->ca_cert_path, order->ca_key_path, order->region, &ca, &ca_key, err);
 
     if (errc != OK) {
         return errc;
@@ -389,8 +405,7 @@ enum errc tls_request_sign(const char *ca_cert_path, const char *ca_key_path,
     if (key == NULL) {
         return err_set(err, ERR_MALFORMED, "The certificate request is not valid.");
     }
-    errc =
-        certify(ca, ca_key, &(struct tls_order){.region = region, .node = node}, key, &cert, err);
+    errc = certify(ca, ca_key, order, key, &cert, err);
     if (errc != OK) {
         return errc;
     }

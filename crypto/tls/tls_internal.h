@@ -28,4 +28,9 @@ void tls_chain_guard(SSL_CTX *ctx);
 /* Returns why OpenSSL must not parse the body of a Certificate message, or NULL if it may. */
 const char *tls_chain_fault(const uint8_t *body, size_t len, bool is_tls_1_3);
 
+/* Works like tls_hosts_each. `cert` may be NULL. */
+void tls_hosts_of(const X509 *cert, void (*visit)(void *arg, const char *host), void *arg);
+/* Creates a key, and writes a signing request for it as PEM. Returns the owned key, or NULL. */
+EVP_PKEY *tls_request_make(BIO *out);
+
 #endif

@@ -241,6 +241,40 @@ groups:
           summary: Node {{ $labels.instance }} has refused its new {{ $labels.certificate }} certificate, and still uses the old one.
           description: The log event server.certificate_kept gives the reason. Correct the files before the node restarts.
 
+      - alert: RedoubtRenewalFailing
+        expr: (redoubt_certificate_renewal_failing == 1) * on (job, instance) group_left (region) redoubt:node
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          problems: renewal_failing
+          summary: Node {{ $labels.instance }} cannot renew one of its certificates.
+          description: The log event server.renewal_failed gives the reason. Some node must have the authority's key in [peer] ca_key.
+
+      - alert: RedoubtAuthorityEnding
+        expr: |
+          min by (job, region) (
+            (redoubt_certificate_expiry_timestamp_seconds{certificate="authority"} - time() < 365 * 86400 >= 14 * 86400)
+            * on (job, instance) group_left (region) redoubt:node
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: authority_ending
+          summary: The certificate authority of {{ $labels.region }} ends in {{ $value | humanizeDuration }}, and so do all its certificates.
+          description: Replace the authority, and give its new certificate to the clients (docs/nodes.md).
+
+      - alert: RedoubtSettingRefused
+        expr: (redoubt_settings_refused == 1) * on (job, instance) group_left (region) redoubt:node
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: setting_refused
+          summary: Node {{ $labels.instance }} cannot apply the new value of a setting, and uses the former one.
+          description: Run `redoubt status` for the setting. The log event server.setting_refused gives the reason.
+
       - alert: RedoubtReloadRefused
         expr: (redoubt_reload_refused == 1) * on (job, instance) group_left (region) redoubt:node
         for: 5m
@@ -252,6 +286,22 @@ groups:
           description: Run `redoubt config check` there, correct the errors, and reload. A restart would fail.
 
       # ---- Between regions: these metrics call the peer "region" ----
+
+      # A deployment of one region cannot protect anything, and gets no alert.
+      - alert: RedoubtDataAtRisk
+        expr: |
+          max by (job, region) (
+            (max_over_time(redoubt_secrets_at_risk[1m]) + max_over_time(redoubt_kms_keys_at_risk[1m]))
+            * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+          and on (job) count by (job) (count by (job, region) (redoubt:node)) > 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          problems: loss_of_secrets loss_of_keys
+          summary: The loss of {{ $labels.region }} would destroy secrets or KMS keys that no other region has.
+          description: Run `redoubt protect` in that region. `redoubt secret list --at-risk` lists the secrets.
 
       - alert: RedoubtPeerUnreachable
         expr: |
@@ -698,6 +748,19 @@ groups:
           problems: backup_failing
           summary: New writes in {{ $labels.region }} do not reach the backup target.
           description: Run `redoubt backup status` for the error. The region catches up by itself when the target works again.
+
+      # If the leader fails too, the target is the cause.
+      - alert: RedoubtBackupTargetUnusable
+        expr: |
+          (redoubt_backup_target_unusable == 1) * on (job, instance) group_left (region) redoubt:node
+          unless on (job, region) (redoubt_backup_failing == 1) * on (job, instance) group_left (region) redoubt:node
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          problems: backup_target_unusable
+          summary: Node {{ $labels.instance }} cannot write to the backup target, so backups would stop if it became the leader.
+          description: The log event backup.target_unusable gives the reason.
 
       - alert: RedoubtBackupFailing
         expr: |

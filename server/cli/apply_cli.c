@@ -1,11 +1,10 @@
-/* `redoubt apply`: sends a JSON document of accounts, users, groups, roles and policies to the
- * server. A document that is too large for one request is split into parts. */
+/* `redoubt apply`: makes the identities, the settings and the failover groups match a file.
+ * Identities that are too large for one request are split into parts. */
 #include "api/iam/apply/identity_parts.h"
 #include "base/wipe.h"
 #include "model/json_guard.h"
+#include "server/cli/deployment_file.h"
 #include "server/cli/identity_client.h"
-
-enum { FILE_MAX = 256 * 1024 * 1024 };
 
 /* The changes that the server has reported so far, over all parts of the document. */
 struct progress {
@@ -97,46 +96,79 @@ static enum errc apply_parts(struct cli *cli, json_t *document, bool is_dry, jso
     return code;
 }
 
-static enum errc run_apply(struct cli *cli, struct err *err) {
-    AUTO(json_text_release) json_t *document = NULL;
+/* Appends to `changes`, also those that have preceded a failure. */
+static enum errc apply_identities(struct cli *cli, json_t *document, bool is_dry, json_t *changes,
+                                  struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
-    const bool is_dry = arg_on(cli, "dry-run");
-    const char *how = how_of(cli, is_dry, "prune");
-    struct err why;
-    enum errc code = identity_file_read(arg_text(cli, "file"), FILE_MAX, &document, NULL, err);
+    enum errc code = identities_send(cli, "ApplyIdentities", how_of(cli, is_dry, "prune"), NULL,
+                                     document, &response, err);
+    bool has_begun = code == OK;
 
-    if (code != OK) {
-        return code;
-    }
-    code = identities_send(cli, "ApplyIdentities", how, NULL, document, &response, err);
     if (code == ERR_LIMIT_EXCEEDED) {
         /* A dry run checks all parts before the first one is committed. */
         code = apply_parts(cli, document, true, &response, err);
-        if (code == OK && !is_dry && apply_parts(cli, document, false, &response, &why) != OK) {
-            identities_print_changes(cli, response);
-            return err_set(err, why.code,
-                           "%s. Only the listed changes were applied: apply the file again",
-                           why.message);
-        }
+        has_begun = code == OK;
+        code = code == OK && !is_dry ? apply_parts(cli, document, false, &response, err) : code;
     }
-    if (code == OK) {
-        identities_print_changes(cli, response);
-        if (is_dry && json_array_size(member_get(response, "changes")) > 0) {
-            cli->status = EXIT_FINDINGS;
-        }
-    }
+    (void)json_array_extend(has_begun ? changes : NULL, member_get(response, "changes"));
     return code;
+}
+
+/* The other sections are checked before the identities change. */
+static enum errc apply_all(struct cli *cli, json_t *document, json_t *changes, struct err *err) {
+    AUTO(json_text_release) json_t *sections = NULL;
+    AUTO(json_text_release) json_t *planned = json_array();
+    const bool is_dry = arg_on(cli, "dry-run"), is_empty = json_object_size(document) == 0;
+    enum errc code = deployment_file_split(document, &sections, err);
+    const bool has_identities = is_empty || json_object_size(document) > 0;
+
+    code = code == OK && !is_empty && has_identities ? identity_parts_check(document, err) : code;
+    code = code == OK ? deployment_apply_settings(cli, sections, true, planned, err) : code;
+    code = code == OK ? deployment_apply_groups(cli, sections, true, planned, err) : code;
+    if (code == OK && has_identities) {
+        code = apply_identities(cli, document, is_dry, changes, err);
+    }
+    if (code != OK || is_dry || json_array_size(planned) == 0) {
+        (void)json_array_extend(code == OK ? changes : NULL, planned);
+        return code;
+    }
+    code = deployment_apply_settings(cli, sections, false, changes, err);
+    return code == OK ? deployment_apply_groups(cli, sections, false, changes, err) : code;
+}
+
+static enum errc run_apply(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *document = NULL;
+    AUTO(json_text_release) json_t *response = json_pack("{s:[]}", "changes");
+    json_t *changes = member_get(response, "changes");
+    const bool is_dry = arg_on(cli, "dry-run");
+    struct err why;
+    enum errc code = deployment_file_read(arg_text(cli, "file"), &document, &why);
+
+    code = code == OK ? apply_all(cli, document, changes, &why) : code;
+    if (code != OK && (is_dry || json_array_size(changes) == 0)) {
+        *err = why;
+        return code;
+    }
+    member_set(response, "done", json_boolean(!is_dry && code == OK));
+    identities_print_changes(cli, response);
+    cli->status = is_dry && json_array_size(changes) > 0 ? EXIT_FINDINGS : cli->status;
+    return code == OK
+               ? OK
+               : err_set(err, code,
+                         "%.1900s. Only the listed changes were applied: apply the file again",
+                         why.message);
 }
 
 const struct command apply_commands[] = {
     {.words = "apply",
-     .summary = "Make accounts, users, groups, roles and policies match a file",
+     .summary = "Make identities, settings and failover groups match a file",
      .description = "Entries that the file omits stay unchanged, and null deletes an entry. With "
                     "--dry-run the exit status is 3 if something would change.",
-     .args =
-         ARGS(OPERAND(ARG_TEXT, "file", "FILE|-", "A JSON document, as `export` prints it"),
-              OPT_SERVER, OPT_DRY_RUN,
-              OPT_SWITCH("prune", "In the file's accounts, delete what the file omits"), OPT_JSON),
-     .example = "people.json --dry-run",
+     .args = ARGS(
+         OPERAND(ARG_TEXT, "file", "FILE|-", "JSON, as `export --all` prints it, or YAML"),
+         OPT_SERVER, OPT_DRY_RUN,
+         OPT_SWITCH("prune", "In the file's accounts and sections, delete what the file omits"),
+         OPT_JSON),
+     .example = "deployment.yaml --dry-run",
      .run = run_apply},
     {0}};

@@ -5,6 +5,7 @@
 #include "model/secret_id.h"
 #include "server/cli/client_env.h"
 #include "server/cli/default_account.h"
+#include "server/cli/deployment_file.h"
 #include "server/cli/identity_client.h"
 #include "storage/directory.h"
 
@@ -68,6 +69,7 @@ static enum errc print_document(struct cli *cli, const char *account, const char
     if (code == OK && cli->command->data != NULL && json_object_size(found) == 0) {
         return not_found(cli, err);
     }
+    code = code == OK && arg_on(cli, "all") ? deployment_export(cli, document, err) : code;
     buf_init(&text, SIZE_MAX / 8);
     if (code == OK && !json_text_write(&text, document, JSON_INDENT(2))) {
         code = err_default(err, ERR_NO_MEMORY);
@@ -325,6 +327,21 @@ static enum errc equip_user(struct cli *cli, const char *account, const char *us
     return code == OK && arg_on(cli, "env") ? create_key(cli, account, user, err) : code;
 }
 
+/* An existing user gets the policy again, because an earlier run may have been interrupted. It gets
+ * no further access key. */
+static enum errc keep_user(struct cli *cli, const char *account, const char *user, bool *ret_exists,
+                           struct err *err) {
+    const char *policy = arg_text(cli, "policy");
+    const enum errc code = iam(cli, account, "GetUser", owner_of(user), NULL, err);
+
+    *ret_exists = code == OK;
+    if (code != OK) {
+        return code == ERR_RESOURCE_NOT_FOUND ? OK : code;
+    }
+    print(arg_on(cli, "env") ? stderr : stdout, "The user %s exists already.\n", user);
+    return policy != NULL ? tie_policy(cli, account, "Attach", policy, "User", user, err) : OK;
+}
+
 static enum errc run_create(struct cli *cli, struct err *err) {
     const struct kind *kind = cli->command->data;
     const char *name = arg_text(cli, "subject");
@@ -333,9 +350,17 @@ static enum errc run_create(struct cli *cli, struct err *err) {
     char account[LIMIT_ACCOUNT + 1];
     enum errc code = default_account(cli, account, err);
 
+    if (code == OK && arg_on(cli, "if-missing")) {
+        bool exists = false;
+
+        code = keep_user(cli, account, name, &exists, err);
+        if (exists) {
+            return code;
+        }
+    }
     /* Parse the policy file locally, because IAM's error would not give the line number. */
     if (code == OK && file != NULL) {
-        code = identity_file_read(file, LIMIT_IDENTITY_DOCUMENT - 1, NULL, &text, err);
+        code = identity_file_read(file, LIMIT_IDENTITY_DOCUMENT - 1, &text, err);
     }
     if (code == OK) {
         code = iam(cli, account, kind->create,
@@ -487,9 +512,12 @@ const struct command identity_commands[] = {
     {.words = "export",
      .works_anywhere = true,
      .summary = "Print accounts, users, groups, roles and policies for `apply`",
-     .args = ARGS(OPT(ARG_ACCOUNT, "account", "ACCOUNT", "Only this account", .exits_1 = true),
-                  OPT_SERVER, ALWAYS_JSON),
-     .example = "> people.json",
+     .args = ARGS(
+         OPT(ARG_ACCOUNT, "account", "ACCOUNT", "Only this account", .exits_1 = true,
+             .keeps_abbreviations = true),
+         OPT_SWITCH("all", "Include Roles Anywhere, the stored settings and the failover groups"),
+         OPT_SERVER, ALWAYS_JSON),
+     .example = "> people.json\n--all > deployment.json",
      .run = run_export},
     {.words = "account create",
      .works_anywhere = true,
@@ -530,7 +558,8 @@ const struct command identity_commands[] = {
      .args = ARGS(NAME("The user"), IN_ACCOUNT, PATH,
                   OPT(ARG_TEXT, "policy", "NAME|ARN",
                       "Attach this policy; a user starts with no permissions"),
-                  OPT_SWITCH("env", "Create an access key, and print it as shell exports")),
+                  OPT_SWITCH("env", "Create an access key, and print it as shell exports"),
+                  OPT_IF_MISSING("If the user exists, only attach the policy")),
      .example = "alice --policy SecretsManagerReadWrite --env > alice.env",
      .run = run_create,
      .data = &users},

@@ -1,6 +1,8 @@
 #include "server/cli/identity_client.h"
 
+#include "api/shared_settings.h"
 #include "base/print.h"
+#include "server/cli/group_plan.h"
 
 #include <string.h>
 
@@ -23,6 +25,9 @@ enum errc identities_export(struct cli *cli, const char *account, const char *en
                           .on_page = merge_page,
                           .arg = accounts};
 
+    if (arg_on(cli, "all")) {
+        member_set(request, "roles_anywhere", json_true());
+    }
     return pager_run(cli, &pager, err);
 }
 
@@ -49,7 +54,7 @@ enum errc identities_send(struct cli *cli, const char *operation, const char *ho
 
 void identities_print_changes(struct cli *cli, const json_t *response) {
     const json_t *changes = member_get(response, "changes"), *change, *member;
-    const char *account = "";
+    const char *heading = "";
     size_t i, j;
 
     if (cli->is_json) {
@@ -57,12 +62,25 @@ void identities_print_changes(struct cli *cli, const json_t *response) {
         return;
     }
     json_array_foreach(changes, i, change) {
-        if (!member_is(change, "account", account)) {
-            account = member_text(change, "account");
-            print(stdout, "%s\n", account);
+        const char *next =
+            member_text(change, member_get(change, "scope") != NULL ? "scope" : "account");
+
+        if (strcmp(next, heading) != 0) {
+            heading = next;
+            print(stdout, "%s\n", strcmp(heading, SETTINGS_OF_ALL) == 0 ? "all regions" : heading);
+        }
+        if (member_get(change, "command") != NULL) {
+            group_plan_print(stdout, member_get(change, "command"));
+            continue;
         }
         print(stdout, "  %s %s %s", member_text(change, "change"), member_text(change, "kind"),
               member_text(change, "name"));
+        if (member_get(change, "value") != NULL) {
+            print(stdout, " = %s", member_text(change, "value"));
+        }
+        if (member_get(change, "former") != NULL) {
+            print(stdout, " (was %s)", member_text(change, "former"));
+        }
         json_array_foreach(member_get(change, "members"), j, member) {
             print(stdout, "%s %s", j == 0 ? ":" : ",", json_string_value(member));
         }

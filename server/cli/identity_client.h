@@ -16,7 +16,8 @@ MUSTCHECK enum errc identities_export(struct cli *cli, const char *account, cons
 MUSTCHECK enum errc identities_send(struct cli *cli, const char *operation, const char *how,
                                     const char *account, const json_t *document, json_t **ret,
                                     struct err *err);
-/* Prints a response of ApplyIdentities, as JSON or as lines such as "+ user alice". */
+/* Prints a response of ApplyIdentities, as JSON or as lines such as "+ user alice". The list may
+ * also have changes of settings and of failover groups. */
 void identities_print_changes(struct cli *cli, const json_t *response);
 
 #endif

@@ -143,6 +143,9 @@ static enum errc each_row(struct cli *cli, struct app_client *client, const stru
         if (member_get(cli->request, "SecretId") != NULL && member_text(page, "ARN")[0] != '\0') {
             member_set_text(cli->request, "SecretId", member_text(page, "ARN"));
         }
+        if (code == OK && member_is(page, "Access", "None")) { /* BrowseSecrets refuses nobody */
+            return err_set(err, ERR_ACCESS_DENIED, "cannot list the secrets: no policy allows it");
+        }
         rows = member_get(page, listing->list);
         for (size_t i = 0; code == OK && i < json_array_size(rows); i++) {
             code = listing->each(cli, listing->arg, json_array_get(rows, i), err);
@@ -160,11 +163,13 @@ static enum errc print_secret(struct cli *cli, void *arg, json_t *row, struct er
 static enum errc run_list(struct cli *cli, struct err *err) {
     AUTO(app_client_release) struct app_client *client = NULL;
     const char *prefix = arg_given(cli, "prefix") ? arg_text(cli, "prefix") : "";
+    const bool is_at_risk = arg_on(cli, "at-risk");
     struct pager pager = {.list = "SecretList",
                           .columns = COLUMNS(COL("NAME", "Name"), COL_BY("CHANGED", changed_cell),
                                              COL_BY("STATE", state_cell),
                                              COL("DESCRIPTION", "Description"))};
-    const struct listing listing = {.target = "secretsmanager.ListSecrets",
+    const struct listing listing = {.target = is_at_risk ? "secretsmanager.BrowseSecrets"
+                                                         : "secretsmanager.ListSecrets",
                                     .list = pager.list,
                                     .verb = "list",
                                     .id = "the secrets",
@@ -184,7 +189,10 @@ static enum errc run_list(struct cli *cli, struct err *err) {
     }
     member_set_text(cli->request, "SortBy", "name");
     member_set_text(cli->request, "SortOrder", "asc");
-    if (prefix[0] != '\0') {
+    if (is_at_risk) {
+        member_set_text(cli->request, "State", "AtRisk");
+        member_set_text(cli->request, "Prefix", prefix);
+    } else if (prefix[0] != '\0') {
         member_set(cli->request, "Filters",
                    json_pack("[{s:s,s:[s]}]", "Key", "name", "Values", prefix));
     }
@@ -193,8 +201,8 @@ static enum errc run_list(struct cli *cli, struct err *err) {
         pager_end(cli, &pager);
     }
     if (code == OK && pager.n_rows == 0 && !cli->is_json) {
-        print(stderr, "There are no secrets%s%s.\n", prefix[0] != '\0' ? " that start with " : "",
-              prefix);
+        print(stderr, "There are no secrets%s%s%s.\n", is_at_risk ? " at risk" : "",
+              prefix[0] != '\0' ? " that start with " : "", prefix);
     }
     return code;
 }
@@ -431,7 +439,9 @@ const struct command secret_commands[] = {
      .args = ARGS(OPERAND(ARG_SECRET, "prefix", "PREFIX", "Only names that start with this text",
                           IS_OPTIONAL),
                   OPT_SWITCH("deleted", "Include secrets that are scheduled for deletion",
-                             .member = "IncludePlannedDeletion"),
+                             .member = "IncludePlannedDeletion", .group = 1),
+                  OPT_SWITCH("at-risk", "Only secrets that the loss of this region would destroy",
+                             .group = 1),
                   OPT_APP, OPT_JSON),
      .example = "app/",
      .run = run_list},

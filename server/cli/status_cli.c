@@ -199,22 +199,40 @@ static void print_groups(const struct overview *overview, FILE *out) {
     end_table(&majorities, n_majorities, out);
 }
 
-/* In a deployment of one region no secret can have a replica, so the figure is left out. */
-static void print_unreplicated(const struct overview *overview, FILE *out) {
-    size_t n = 0;
+static bool is_same_loss(const struct overview_problem *a, const struct overview_problem *b) {
+    return strcmp(a->what, b->what) == 0 && strcmp(a->fix, b->fix) == 0;
+}
 
-    for (size_t i = 0; overview->n_regions > 1 && i < overview->n_regions; i++) {
-        const struct overview_region *region = &overview->regions[i];
-        if (region->checks.unreplicated > 0) {
-            print(out,
-                  n++ == 0 ? "\nSecrets without a replica: %" PRIu64 " in %s"
-                           : ", %" PRIu64 " in %s",
-                  region->checks.unreplicated, region->region);
+/* Prints loss `at` for all regions that have it, unless an earlier region has it too. */
+static void print_loss(const struct overview *overview, size_t at, FILE *out) {
+    const struct overview_problem *loss = &overview->losses[at];
+
+    for (size_t i = 0; i < overview->n_losses; i++) {
+        if (is_same_loss(&overview->losses[i], loss)) {
+            if (i < at) {
+                return;
+            }
+            print(out, i == at ? " - %s" : ", %s", overview->losses[i].region);
         }
     }
-    if (n > 0) {
-        print(out, "\n");
+    print(out, ": %s\n", loss->what);
+    if (loss->fix[0] != '\0') {
+        print(out, "     %s\n", loss->fix);
     }
+}
+
+static void print_losses(const struct overview *overview, FILE *out) {
+    if (!overview->has_losses) {
+        return;
+    }
+    if (overview->n_losses == 0) {
+        colour_print(out, COLOUR_GREEN, "The loss of any one site would cost nothing.");
+    }
+    print(out, overview->n_losses == 0 ? "\n" : "If a site were lost now:\n");
+    for (size_t i = 0; i < overview->n_losses; i++) {
+        print_loss(overview, i, out);
+    }
+    print(out, "\n");
 }
 
 static void print_finding(const struct overview *overview, const struct overview_problem *finding,
@@ -278,10 +296,10 @@ static enum errc run_status(struct cli *cli, struct err *err) {
     if (cli->is_json) {
         out_json(cli, response);
     } else {
+        print_losses(&overview, cli->out);
         print_nodes(&overview, cli->out);
         print_links(&overview, cli->out);
         print_groups(&overview, cli->out);
-        print_unreplicated(&overview, cli->out);
         print_problems(&overview, cli->out);
     }
     if (!overview.has_notices) {
@@ -297,7 +315,8 @@ const struct command status_commands[] = {
     {.words = "status",
      .works_anywhere = true,
      .summary = "Show the state of all regions, and a fix for each problem",
-     .description = "Urgent problems are marked with !!, other problems with ! and notices with -. "
+     .description = "The report begins with what the loss of each site would cost. Urgent problems "
+                    "are marked with !!, other problems with ! and notices with -. "
                     "Run a suggested command in the region that has the problem, except for "
                     "`redoubt region promote`.\n"
                     "Exits with 0 if there is no problem, with 3 if there is one, and with 1 if "

@@ -9,6 +9,7 @@
 #include "server/command/signed_client.h"
 #include "server/command/time_option.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -165,7 +166,7 @@ static const char *read_value(const struct arg *arg, const char *text, int64_t *
     case ARG_ACCOUNT:
         return account_is_valid(text) ? NULL : "an account of twelve digits";
     case ARG_REGION:
-        return region_name_is_valid(text) ? NULL : "a name such as us-east-1";
+        return region_name_is_valid(text) ? NULL : "a region";
     case ARG_ID:
         *ret_number = node_id_read(text, &id) ? (int64_t)id : 0;
         return id != 0 ? NULL : "an id of 16 hexadecimal digits";
@@ -186,6 +187,33 @@ static const char *read_value(const struct arg *arg, const char *text, int64_t *
     return NULL;
 }
 
+const char *args_explain_region(const char *text, char out[REGION_ADVICE]) {
+    char name[LIMIT_REGION_NAME + 8] = "";
+    const char *digits = "1";
+    size_t len = 0;
+
+    /* The suggestion has the text's words, and its last number. */
+    for (const char *at = text; *at != '\0' && len < LIMIT_REGION_NAME / 2; at++) {
+        if (isalpha((unsigned char)*at)) {
+            name[len++] = (char)tolower((unsigned char)*at);
+        } else if (len > 0 && name[len - 1] != '-') {
+            name[len++] = '-';
+        }
+        if (isdigit((unsigned char)*at) && (at == text || !isdigit((unsigned char)at[-1]))) {
+            digits = at;
+        }
+    }
+    const size_t n_digits = strspn(digits, "0123456789");
+
+    (void)snprintf(out, REGION_ADVICE,
+                   "a name such as us-east-1: words in small letters and then a number, joined by "
+                   "hyphens. The name is part of every ARN, and AWS's clients refuse other forms. "
+                   "Try %s%s%.*s",
+                   len > 0 ? name : "site", len > 0 && name[len - 1] == '-' ? "" : "-",
+                   n_digits < 9 ? (int)n_digits : 9, digits);
+    return out;
+}
+
 static enum errc set_value(struct cli *cli, const struct arg *arg, const char *text,
                            struct err *err) {
     struct arg_value *value = &cli->values[arg - cli->command->args];
@@ -200,6 +228,9 @@ static enum errc set_value(struct cli *cli, const struct arg *arg, const char *t
         (void)refuse_quantity(cli, arg, err);
     } else if (arg->kind == ARG_CHOICE) {
         (void)cli_usage(cli, err, "'%s' is not one of %s", text, expected);
+    } else if (arg->kind == ARG_REGION) {
+        (void)cli_usage(cli, err, "%s must be %s", label(arg, name),
+                        args_explain_region(text, (char[REGION_ADVICE]){""}));
     } else {
         (void)cli_usage(cli, err, "%s must be %s", label(arg, name), expected);
     }

@@ -93,12 +93,13 @@ struct arg {
             "Use the server at this URL, with credentials found as the AWS CLI finds them",        \
             .group = GROUP_SERVER)
 /* Declares only --config. cli->server is opened with it, but the node need not be running. */
-#define OPT_NODE    OPT(ARG_NODE, "config", "FILE", "The node's configuration file", IS_REQUIRED)
+#define OPT_NODE             OPT(ARG_NODE, "config", "FILE", "The node's configuration file", IS_REQUIRED)
 /* Declares --config for a command that reads the file itself. cli->server is not opened. */
-#define OPT_CONFIG  OPT(ARG_CONFIG, "config", "FILE", "The node's configuration file", IS_REQUIRED)
-#define OPT_JSON    OPT_SWITCH("json", "Print JSON")
-#define OPT_WATCH   OPT_SWITCH("watch", "Refresh every second until interrupted")
-#define OPT_DRY_RUN OPT_SWITCH("dry-run", "Show what would change, and change nothing")
+#define OPT_CONFIG           OPT(ARG_CONFIG, "config", "FILE", "The node's configuration file", IS_REQUIRED)
+#define OPT_JSON             OPT_SWITCH("json", "Print JSON")
+#define OPT_WATCH            OPT_SWITCH("watch", "Refresh every second until interrupted")
+#define OPT_DRY_RUN          OPT_SWITCH("dry-run", "Show what would change, and change nothing")
+#define OPT_IF_MISSING(help) OPT_SWITCH("if-missing", help)
 #define OPT_ACCOUNT                                                                                \
     OPT(ARG_ACCOUNT, "account", "ACCOUNT", "The account, as twelve digits", .member = "account")
 
@@ -133,6 +134,11 @@ const char *default_config(void);
 /* Reports as wrong usage that there is no default_config(). `options` names what the user can give.
  */
 enum errc args_refuse_no_config(struct cli *cli, const char *options, struct err *err);
+
+/* Returns the rule for a region's name, and suggests a name in place of `text`. The result follows
+ * the words "must be". */
+enum { REGION_ADVICE = 320 };
+const char *args_explain_region(const char *text, char out[REGION_ADVICE]);
 
 /* Fills cli->values and cli->request. `argv` starts after the command's name. */
 MUSTCHECK enum errc args_parse(struct cli *cli, int argc, char **argv, struct err *err);

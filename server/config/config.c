@@ -3,7 +3,9 @@
 #include "base/ini_file.h"
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
+#include "server/config/renewed_files.h"
 #include "server/config/settings.h"
+#include "server/config/stored_settings.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>
@@ -128,6 +130,7 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
                    : refuse(err, section, key, "has no value: give one, or leave the line out");
     }
     loading->seen[setting - settings_table] = true;
+    loading->config->sources[setting - settings_table] = SOURCE_FILE;
     why = setting_read(setting, &loading->reading, given, loading->config);
     return why == NULL ? OK : refuse(err, section, key, why);
 }
@@ -165,9 +168,9 @@ bool host_is_loopback(const char *host) {
     return inet_pton(AF_INET, host, &v4) == 1 && ntohl(v4.s_addr) >> 24 == 127;
 }
 
-/* `address` is "host:port". The only host name accepted as loopback is "localhost", because other
+/* The only host name accepted as loopback is "localhost", because other
  * names may resolve to any address. */
-static bool address_is_loopback(const char *address) {
+bool address_is_loopback(const char *address) {
     const char *colon = strrchr(address, ':');
     char host[sizeof("255.255.255.255")];
 
@@ -201,7 +204,7 @@ static enum errc check_api_listener(const struct config *config, struct err *err
 }
 
 /* Metrics reveal details of the installation, and are served without authentication. */
-static enum errc check_metrics_listener(const struct config *config, struct err *err) {
+enum errc config_check_metrics(const struct config *config, struct err *err) {
     if (config->metrics_listen[0] != '\0' && !address_is_loopback(config->metrics_listen) &&
         !config->metrics_allow_plain) {
         return err_set(err, ERR_INVALID_PARAMETER,
@@ -253,6 +256,13 @@ static void on_refused(void *arg, const struct err *err) {
     loading->problem_cb(loading->arg, err);
 }
 
+/* A stored address is no error of the file. The server checks it before it listens. */
+static enum errc check_metrics_listener(const struct config *config, struct err *err) {
+    return config->sources[setting_find("metrics", "listen") - settings_table] == SOURCE_FILE
+               ? config_check_metrics(config, err)
+               : OK;
+}
+
 static void check(struct loading *loading, const char *path) {
     static enum errc (*const rules[])(const struct config *, struct err *) = {
         check_api_listener, check_metrics_listener, check_audit, check_witness};
@@ -270,6 +280,21 @@ static void check(struct loading *loading, const char *path) {
     }
 }
 
+void config_set_defaults(struct config *config) {
+    for (size_t i = 0; i < settings_len; i++) {
+        setting_set_default(&settings_table[i], config);
+    }
+}
+
+static void add_data_folder(struct config *config) {
+    memcpy(config->configured[CERTIFICATE_PEER].cert, config->peer_cert, CONFIG_TEXT);
+    memcpy(config->configured[CERTIFICATE_PEER].key, config->peer_key, CONFIG_TEXT);
+    memcpy(config->configured[CERTIFICATE_API].cert, config->api_cert, CONFIG_TEXT);
+    memcpy(config->configured[CERTIFICATE_API].key, config->api_key, CONFIG_TEXT);
+    renewed_files_select(config);
+    stored_settings_load(config);
+}
+
 struct config *config_read(const char *path, config_problem_cb *problem_cb, void *arg) {
     struct loading loading = {.config = calloc(1, sizeof(struct config)),
                               .reading = {.path = path},
@@ -283,14 +308,13 @@ struct config *config_read(const char *path, config_problem_cb *problem_cb, void
         return NULL;
     }
     (void)snprintf(loading.config->path, sizeof(loading.config->path), "%s", path);
-    for (size_t i = 0; i < settings_len; i++) {
-        setting_set_default(&settings_table[i], loading.config);
-    }
+    config_set_defaults(loading.config);
     if (ini_file_read_all(path, on_setting, on_refused, &loading, &err) != OK) {
         problem_cb(arg, &err);
         config_free(loading.config);
         return NULL;
     }
+    add_data_folder(loading.config);
     check(&loading, path);
     drop_own_region(loading.config);
     return loading.config;
@@ -326,6 +350,16 @@ bool config_peers_equal(const struct config *a, const struct config *b) {
         }
     }
     return found == a->n_peers && found == b->n_peers;
+}
+
+struct config *config_copy(const struct config *config) {
+    struct config *copy = malloc(sizeof(*copy));
+
+    if (copy != NULL) {
+        memcpy(copy, config, sizeof(*copy));
+        copy->n_peers = 0;
+    }
+    return copy;
 }
 
 void config_free(struct config *config) {

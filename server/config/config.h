@@ -2,7 +2,8 @@
  * rates of throttle.def, the quotas of quotas.def, and the peers.
  *
  * Unknown sections and keys, repeated keys, and values out of range are errors that name the line.
- * Relative paths are relative to the file's folder. */
+ * Relative paths are relative to the file's folder. The result includes the stored settings and
+ * the renewed certificates that the node's data folder has. */
 #ifndef SERVER_CONFIG_CONFIG_H
 #define SERVER_CONFIG_CONFIG_H
 
@@ -16,7 +17,13 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-enum { CONFIG_TEXT = 1024 };
+enum { CONFIG_TEXT = 1024, SETTINGS_MAX = 128 };
+
+/* SOURCE_ALL and SOURCE_REGION are stored values (stored_settings.h). SOURCE_INVALID is a stored
+ * value that this release cannot read, in place of which the setting has its default. */
+enum setting_source { SOURCE_DEFAULT, SOURCE_FILE, SOURCE_ALL, SOURCE_REGION, SOURCE_INVALID };
+
+enum certificate_kind { CERTIFICATE_PEER, CERTIFICATE_API, CERTIFICATE_KINDS };
 
 /* A text setting that the file omits and that has no default is "". */
 struct config {
@@ -27,7 +34,12 @@ struct config {
 #undef T
 #undef B
 #undef N
-    char path[PATH_MAX]; /* the configuration file */
+    char path[PATH_MAX];                       /* the configuration file */
+    enum setting_source sources[SETTINGS_MAX]; /* in the order of settings_table */
+    /* The paths that the file gives. The settings may name renewed files (renewed_files.h). */
+    struct {
+        char cert[CONFIG_TEXT], key[CONFIG_TEXT];
+    } configured[CERTIFICATE_KINDS];
     struct throttle_rates rates;
     struct quotas quotas;
     struct peer peers[LIMIT_PEERS]; /* the [peers] section, without this node's region */
@@ -46,11 +58,19 @@ struct config *config_read(const char *path, config_problem_cb *problem_cb, void
 void config_keep_first(void *first, const struct err *problem);
 /* Returns whether both list the same regions with the same addresses, in any order. */
 bool config_peers_equal(const struct config *a, const struct config *b);
+/* Returns an owned copy without the peers, or NULL if memory runs out. */
+struct config *config_copy(const struct config *config);
+/* `config` must be zeroed. */
+void config_set_defaults(struct config *config);
+/* Refuses a metrics listener that needs [metrics] allow_plain and lacks it. `err` may be NULL. */
+MUSTCHECK enum errc config_check_metrics(const struct config *config, struct err *err);
 void config_free(struct config *config);
 /* Returns whether the setting names a file or a folder. [backup] target may also be a URL. */
 bool config_is_path(const char *section, const char *key);
 void config_print_example(FILE *out);
 /* Accepts "localhost", "[::1]" and addresses in 127.0.0.0/8. `host` has no port. */
 bool host_is_loopback(const char *host);
+/* `address` is "host:port". */
+bool address_is_loopback(const char *address);
 
 #endif

@@ -34,16 +34,19 @@ const struct reference_chapter reference_chapters[] = {
      "its credentials file and its certificates again. It also reopens the audit file. Connections "
      "stay open. Reload each node separately.\n\n"
      "Each setting below says whether a reload applies it. \"Path only\" means that a reload "
-     "applies a new path, but adding or removing the setting needs a restart. The log names each "
+     "applies a new path, but adding or removing the setting needs a restart. \"Shared\" means "
+     "that "
+     "`redoubt config set` can also store it for many nodes (docs/settings.md). The log names each "
      "setting "
      "that differs from the running value, with `server.setting_changed` or "
      "`server.setting_needs_restart`, and ends with `server.reloaded`.\n\n"
      "If the configuration file, the credentials file or a certificate at a new path has an error, "
      "the server keeps all its settings and access keys. It logs `server.reload_problem` for each "
      "error, then `server.reload_refused`. Renewed certificates at the old paths are still "
-     "loaded.\n\n"
-     "After 1000 reloads that changed the access keys, the administrators or the paths in "
-     "`[peer]`, further such changes need a restart. "
+     "loaded. If only the backups, the audit sinks, the identity providers or the metrics cannot "
+     "take their new settings, that part keeps its old ones and logs `server.setting_refused`.\n\n"
+     "After about 1000 changes of the access keys, of a path or of a part's settings, further such "
+     "changes need a restart. "
      "Systemd copies the files of `LoadCredential=` when the service starts. A change to such a "
      "file needs a restart.\n"},
     {"The log",
@@ -70,8 +73,10 @@ const char reference_peers[] =
     "restart.\n";
 
 void reference_describe(const struct setting *setting, struct reference_row *ret) {
-    static const char *const reloads[] = {
-        [CHANGE_RESTART] = "no", [CHANGE_RELOAD] = "yes", [CHANGE_MOVE] = "path only"};
+    static const char *const reloads[] = {[CHANGE_RESTART] = "no",
+                                          [CHANGE_RELOAD] = "yes",
+                                          [CHANGE_MOVE] = "path only",
+                                          [CHANGE_SHARED] = "yes, shared"};
 
     *ret = (struct reference_row){.reload = reloads[setting->change]};
     if (setting->initial == NULL) {

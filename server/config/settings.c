@@ -1,6 +1,7 @@
 #include "server/config/settings.h"
 
 #include "base/log.h"
+#include "crypto/tls/tls_hosts.h"
 #include "model/secret_id.h"
 #include "net/outbound.h"
 #include "net/proxy.h"
@@ -147,6 +148,19 @@ static const char *read_networks(struct reading *reading, const struct setting *
                : "must be a comma-separated list of networks such as 10.0.0.0/8";
 }
 
+static const char *read_hosts(struct reading *reading, const struct setting *setting,
+                              const struct ini_setting *given, void *out) {
+    const char *rest = given->value, *host;
+    size_t len;
+
+    while (tls_hosts_next(&rest, &host, &len)) {
+        if (!tls_host_is_valid(host, len)) {
+            return "must be a comma-separated list of host names or addresses, without ports";
+        }
+    }
+    return copy(out, given->value);
+}
+
 static const char *read_proxy(struct reading *reading, const struct setting *setting,
                               const struct ini_setting *given, void *out) {
     const char *why = proxy_check_setting(given->value);
@@ -228,6 +242,7 @@ static const struct setting_type type_region = {
     .read = read_region, .values = "region name", .needs_text = true};
 static const struct setting_type type_networks = {.read = read_networks,
                                                   .values = "list of networks"};
+static const struct setting_type type_hosts = {.read = read_hosts, .values = "list of hosts"};
 static const struct setting_type type_proxy = {.read = read_proxy, .values = "URL, or environment"};
 static const struct setting_type type_accounts = {.read = read_accounts,
                                                   .values = "list of accounts, or -"};
@@ -279,12 +294,12 @@ const struct setting settings_table[] = {
 #define RATE_OF_REDOUBT(all)           "All operations of administrators."
 #define X(group, rate, service, ...)                                                               \
     N("throttle", #group, rates.group, (rate), 1, LIMIT_THROTTLE_RATE, "requests a second",        \
-      RELOAD, RATE_OF_##service(__VA_ARGS__))
+      SHARED, RATE_OF_##service(__VA_ARGS__))
 #include "api/throttle.def"
 #undef X
 #define X(member, usual, most, unit, sentence)                                                     \
     NUMBER(SETTING_QUOTA, "quotas", #member, quotas.member, (usual), (usual), (most), unit,        \
-           RELOAD, sentence)
+           SHARED, sentence)
 #include "base/quotas.def"
 #undef X
 #undef N
@@ -300,6 +315,22 @@ const struct setting *setting_find(const char *section, const char *key) {
         const struct setting *setting = &settings_table[i];
         if (strcmp(setting->section, section) == 0 && strcmp(setting->key, key) == 0) {
             return setting;
+        }
+    }
+    return NULL;
+}
+
+struct setting_name setting_name(const struct setting *setting) {
+    struct setting_name name;
+
+    (void)snprintf(name.text, sizeof(name.text), "%s.%s", setting->section, setting->key);
+    return name;
+}
+
+const struct setting *setting_find_name(const char *name) {
+    for (size_t i = 0; i < settings_len; i++) {
+        if (strcmp(setting_name(&settings_table[i]).text, name) == 0) {
+            return &settings_table[i];
         }
     }
     return NULL;
@@ -378,7 +409,26 @@ void setting_set_default(const struct setting *setting, struct config *config) {
         store(setting, &(union value){.number = setting->usual}, config);
     } else if (!setting_is_optional(setting) && !setting_is_required(setting)) {
         CHECK(setting_read(setting, &reading, &usual, config) == NULL);
+    } else {
+        store(setting, &(union value){.text = ""}, config);
     }
+}
+
+const char *setting_text(const struct setting *setting, const struct config *config,
+                         char out[CONFIG_TEXT]) {
+    union value value;
+
+    load(setting, config, &value);
+    if (setting->kind == SETTING_TEXT) {
+        const bool is_off = setting->type == &type_listener && value.text[0] == '\0';
+
+        (void)copy(out, is_off ? "-" : value.text);
+    } else if (setting->kind == SETTING_BOOL) {
+        (void)copy(out, value.is ? setting->type->yes : setting->type->no);
+    } else {
+        (void)snprintf(out, CONFIG_TEXT, "%" PRId64, value.number);
+    }
+    return out;
 }
 
 enum setting_verdict setting_compare(const struct setting *setting, const struct config *running,
@@ -393,7 +443,7 @@ enum setting_verdict setting_compare(const struct setting *setting, const struct
     if (setting->change == CHANGE_MOVE) {
         return before.text[0] != '\0' && after.text[0] != '\0' ? SETTING_TAKEN : SETTING_WAITS;
     }
-    return setting->change == CHANGE_RELOAD ? SETTING_TAKEN : SETTING_WAITS;
+    return setting->change == CHANGE_RESTART ? SETTING_WAITS : SETTING_TAKEN;
 }
 
 void setting_copy(const struct setting *setting, const struct config *from, struct config *to) {
@@ -401,6 +451,7 @@ void setting_copy(const struct setting *setting, const struct config *from, stru
 
     load(setting, from, &value);
     store(setting, &value, to);
+    to->sources[setting - settings_table] = from->sources[setting - settings_table];
 }
 
 enum { NAME_MOST = 31, TYPOS_MOST = 2 };

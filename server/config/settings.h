@@ -8,7 +8,7 @@
 #include "base/ini_file.h"
 #include "server/config/config.h"
 
-enum { SETTINGS_MAX = 128 };
+enum { SETTING_NAME = 64 };
 
 struct setting;
 
@@ -31,8 +31,9 @@ struct setting_type {
 enum setting_kind { SETTING_TEXT, SETTING_BOOL, SETTING_NUMBER, SETTING_QUOTA };
 
 /* How a changed setting takes effect: by a restart, or by a reload. With CHANGE_MOVE a reload
- * applies a new path, but adding or removing the setting needs a restart. */
-enum setting_change { CHANGE_RESTART, CHANGE_RELOAD, CHANGE_MOVE };
+ * applies a new path, but adding or removing the setting needs a restart. With CHANGE_SHARED a
+ * reload applies it, and so does `redoubt config set`. */
+enum setting_change { CHANGE_RESTART, CHANGE_RELOAD, CHANGE_MOVE, CHANGE_SHARED };
 
 struct setting {
     const char *section, *key;
@@ -51,6 +52,12 @@ extern const struct setting settings_table[];
 extern const size_t settings_len;
 
 const struct setting *setting_find(const char *section, const char *key);
+/* Commands and stored settings write a name as SECTION.KEY. */
+struct setting_name {
+    char text[SETTING_NAME];
+};
+struct setting_name setting_name(const struct setting *setting);
+const struct setting *setting_find_name(const char *name);
 /* Returns the setting that a mistyped or misplaced name probably means, or NULL. */
 const struct setting *setting_nearest(const char *section, const char *key);
 /* Returns whether `typed` differs from `name` by at most two typos. Short names allow fewer. */
@@ -64,6 +71,10 @@ bool setting_is_optional(const struct setting *setting);
 const char *setting_read(const struct setting *setting, struct reading *reading,
                          const struct ini_setting *given, struct config *config);
 void setting_set_default(const struct setting *setting, struct config *config);
+/* Returns the value as a file would have it. */
+const char *setting_text(const struct setting *setting, const struct config *config,
+                         char out[CONFIG_TEXT]);
+/* Copies the value and its source. */
 void setting_copy(const struct setting *setting, const struct config *from, struct config *to);
 
 /* The effect of a reload on a setting: it is unchanged, is applied now, or needs a restart. */

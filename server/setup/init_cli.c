@@ -44,8 +44,12 @@ static enum errc complete(struct cli *cli, struct init *init, struct err *err) {
     if (init->region == NULL && asks) {
         init->region = ask("Name of the region", "us-east-1", init->typed_region);
     }
-    if (init->region == NULL || !region_name_is_valid(init->region)) {
+    if (init->region == NULL) {
         return cli_usage(cli, err, "--region must be a name such as us-east-1");
+    }
+    if (!region_name_is_valid(init->region)) {
+        return cli_usage(cli, err, "--region must be %s",
+                         args_explain_region(init->region, (char[REGION_ADVICE]){""}));
     }
     if (init->hosts == NULL) {
         init->hosts = asks ? ask("Name or address by which others reach this machine",
@@ -82,8 +86,9 @@ static enum errc make_deployment(struct site *site, const struct init *init, str
     enum errc code =
         tls_ca_create(site_path(site, SETUP_CA, ca), site_path(site, SETUP_CA_KEY, ca_key), err);
 
-    code = site_adopt(site, SETUP_ADMIN, SETUP_CA_KEY, code, err);
+    code = site_adopt(site, SETUP_PRIVATE, SETUP_CA_KEY, code, err);
     code = site_adopt(site, SETUP_PUBLIC, SETUP_CA, code, err);
+    setup_add_text(setup, SETUP_SETTING, "peer ca_key", SETUP_CA_KEY);
     setup_add_text(setup, SETUP_FACT, "account", init->account);
     setup_add_text(setup, SETUP_SETTING, "identity home", init->region);
     return code == OK ? setup_add_node(setup, init->region, init->hosts, ca, ca_key, err) : code;
@@ -94,9 +99,11 @@ static void print_made(const struct site *site, const struct init *init) {
           "Region %s is set up in %s:\n"
           "  " SETUP_ROOT_KEY "   decrypts the region's secrets. Keep a copy elsewhere: without it "
           "they are lost\n"
-          "  " SETUP_CA_KEY "     lets `redoubt invite` add nodes and regions. Keep a copy too\n"
+          "  " SETUP_CA_KEY "     signs the certificates of nodes and regions. Keep a copy too\n"
           "  " SETUP_CA "     is the CA certificate that clients must trust (AWS_CA_BUNDLE)\n"
-          "  " SETUP_ADMIN_ENV "  exports the access key of the administrator of account %s\n",
+          "  " SETUP_ADMIN_ENV "  exports the access key of the administrator of account %s\n"
+          "To survive the loss of this site, add regions with `redoubt invite`, and then run "
+          "`redoubt protect`.\n",
           init->region, site->folder, init->account);
 }
 
@@ -118,6 +125,11 @@ static enum errc run_init(struct cli *cli, struct err *err) {
     }
     setup_init(&setup);
     code = site_open(&site, arg_text(cli, "dir"), arg_text(cli, "data"), err);
+    if (code == OK && install_is_done(&site, cli)) {
+        site_close(&site, true);
+        setup_fini(&setup);
+        return install_confirm(&site, init.region, cli, err);
+    }
     code = code == OK ? site_check_new(&site, err) : code;
     code = code == OK ? make_deployment(&site, &init, &setup, err) : code;
     code = code == OK ? install_node(&site, &setup, cli, err) : code;

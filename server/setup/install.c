@@ -55,17 +55,21 @@ static bool has_credentials(const struct setup *setup) {
 
 /* --- the configuration --- */
 
+static enum errc check_port(const char *host, unsigned port, struct err *err) {
+    return probe_port_is_free(host, port) ? OK
+                                          : err_set(err, ERR_IO,
+                                                    "cannot listen on %s:%u: the port is taken, or "
+                                                    "the address does not belong to this machine",
+                                                    host, port);
+}
+
 static enum errc add_listener(struct setup *all, const char *name, const char *host, unsigned port,
                               struct err *err) {
     char text[LIMIT_ADDRESS + 1];
 
     (void)snprintf(text, sizeof(text), "%s:%u", host, port);
     setup_add_text(all, SETUP_SETTING, name, text);
-    return probe_port_is_free(host, port) ? OK
-                                          : err_set(err, ERR_IO,
-                                                    "cannot listen on %s: the port is taken, or "
-                                                    "the address does not belong to this machine",
-                                                    text);
+    return check_port(host, port, err);
 }
 
 /* By default the node listens on all addresses, unless its own address is a loopback address. */
@@ -86,10 +90,15 @@ static enum errc add_listeners(struct setup *all, const struct setup_address *ow
     setup_add_text(all, SETUP_SETTING, "peer address", setup_address_text(own, SETUP_PEER, text));
     code = code == OK ? add_listener(all, "raft listen", bind, own->port + SETUP_RAFT, err) : code;
     setup_add_text(all, SETUP_SETTING, "raft address", setup_address_text(own, SETUP_RAFT, text));
-    return code == OK
-               ? add_listener(all, "metrics listen", host_is_loopback(bind) ? bind : "127.0.0.1",
-                              own->port + SETUP_METRICS, err)
-               : code;
+    if (code != OK) {
+        return code;
+    }
+    const char *loopback = host_is_loopback(bind) ? bind : "127.0.0.1";
+
+    /* The default is not written, because the file would override a stored setting. */
+    return own->port == SETUP_PORT && strcmp(loopback, "127.0.0.1") == 0 && has_api
+               ? check_port(loopback, own->port + SETUP_METRICS, err)
+               : add_listener(all, "metrics listen", loopback, own->port + SETUP_METRICS, err);
 }
 
 /* The first entry for a setting wins, so this machine's settings precede the inherited ones. */
@@ -268,12 +277,36 @@ static enum errc start_service(const struct site *site, struct err *err) {
                          "identities, or a firewall may block its ports");
 }
 
+static bool starts_service(const struct cli *cli) {
+    return (arg_given(cli, "start") ? arg_on(cli, "start") : !arg_given(cli, "dir")) &&
+           access("/run/systemd/system", F_OK) == 0;
+}
+
+bool install_is_done(const struct site *site, const struct cli *cli) {
+    return arg_on(cli, "if-missing") && access(site->config, F_OK) == 0 && site_has_data(site);
+}
+
+enum errc install_confirm(const struct site *site, const char *region, const struct cli *cli,
+                          struct err *err) {
+    struct config *config = NULL;
+    enum errc code = config_load(site->config, &config, err);
+
+    if (code == OK && region != NULL && strcmp(config->region, region) != 0) {
+        code = err_set(err, ERR_RESOURCE_EXISTS,
+                       "this machine has a node of %s, and not of %s. Nothing was changed",
+                       config->region, region);
+    }
+    if (code == OK) {
+        print(stdout, "This machine has a node of %s already.\n", config->region);
+    }
+    config_free(config);
+    return code == OK && starts_service(cli) ? start_service(site, err) : code;
+}
+
 enum errc install_start(const struct site *site, const struct setup *setup, const struct cli *cli,
                         struct err *err) {
     const char *region = setup_find(setup, SETUP_FACT, "region");
-    const bool wants_start =
-        arg_given(cli, "start") ? arg_on(cli, "start") : !arg_given(cli, "dir");
-    const bool starts = wants_start && access("/run/systemd/system", F_OK) == 0;
+    const bool starts = starts_service(cli);
     char address[LIMIT_ADDRESS + 1];
     struct setup_address own;
     struct buf word;

@@ -22,7 +22,8 @@ enum { GUESTS = 16 };
 
 struct guest {
     char region[LIMIT_REGION_NAME + 1];
-    bool is_new_region;
+    bool is_new_region, is_witness;
+    bool is_skipped; /* it exists, and the command has --if-missing */
     const char *hosts;
     struct setup_address address;
 };
@@ -31,7 +32,7 @@ struct invite {
     struct cli *cli;
     const struct config *config;
     const char *ca_key;
-    bool is_isolated, is_witness;
+    bool is_isolated;
     struct credentials *credentials; /* owned; has no keys if the node has no credentials file */
     char usual_ca_key[PATH_MAX];
     json_t *status, *regions; /* owned; the responses of ReadNode and ListRegions */
@@ -53,17 +54,22 @@ static enum errc read_guest(const struct invite *invite, struct guest *guest, st
     const char *word = guest->hosts, *sign = strchr(word, '=');
     const size_t len = sign != NULL ? (size_t)(sign - word) : 0;
 
+    guest->is_witness = arg_on(invite->cli, "witness");
     if (sign == NULL) {
         (void)snprintf(guest->region, sizeof(guest->region), "%s", invite->common.region);
         return setup_address_read(word, &guest->address, err);
     }
     (void)snprintf(guest->region, sizeof(guest->region), "%.*s", (int)len, word);
     if (len > LIMIT_REGION_NAME || !region_name_is_valid(guest->region)) {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "%s: the region must have a name such as us-east-1", word);
+        return err_set(err, ERR_INVALID_PARAMETER, "%s: the region must have %s", word,
+                       args_explain_region(guest->region, (char[REGION_ADVICE]){""}));
     }
     guest->is_new_region = strcmp(guest->region, invite->config->region) != 0;
-    guest->hosts = sign + 1;
+    guest->hosts = peer_addresses_bare(sign + 1);
+    guest->is_witness = guest->is_witness || peer_addresses_are_of_witness(sign + 1);
+    if (guest->is_witness && invite->is_isolated) {
+        return err_set(err, ERR_INVALID_PARAMETER, "%s: a witness cannot be --isolated", word);
+    }
     return setup_address_read(guest->hosts, &guest->address, err);
 }
 
@@ -74,12 +80,18 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
     const json_t *row;
     size_t i;
 
-    if ((invite->is_isolated || invite->is_witness) && !guest->is_new_region) {
+    if ((invite->is_isolated || guest->is_witness) && !guest->is_new_region) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "%s is for new regions, and %s would be a node of %s: write "
                        "REGION=%s",
-                       invite->is_witness ? "--witness" : "--isolated", guest->address.host,
+                       guest->is_witness ? "--witness" : "--isolated", guest->address.host,
                        guest->region, guest->address.host);
+    }
+    if (guest->is_witness && invite->config->identity_home[0] == '\0') {
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "%s shares its identities with no other region, so it "
+                       "can have no failover group and no witness: set [identity] home",
+                       invite->config->region);
     }
     (void)setup_address_text(&guest->address, SETUP_PEER, peer);
     for (const struct guest *other = invite->guests; other < guest; other++) {
@@ -97,7 +109,9 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
     json_array_foreach(member_get(invite->regions, "regions"), i, row) {
         /* A new machine may take the place of a lost witness, which has nothing of its own. */
         if (guest->is_new_region && member_is(row, "name", guest->region) &&
-            !member_bool(row, "removed") && !(invite->is_witness && member_bool(row, "witness"))) {
+            !member_bool(row, "removed") &&
+            !(guest->is_witness && member_bool(row, "witness") &&
+              !arg_on(invite->cli, "if-missing"))) {
             return err_set(err, ERR_RESOURCE_EXISTS,
                            "region %s already exists: to add nodes, run `redoubt invite` on its "
                            "first machine. If that machine has never joined, first run `redoubt "
@@ -116,7 +130,7 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
 }
 
 static enum errc find_ca_key(struct invite *invite, struct err *err) {
-    if (invite->ca_key == NULL && invite->config->peer_ca_key[0] != '\0') {
+    if (invite->ca_key == NULL && access(invite->config->peer_ca_key, F_OK) == 0) {
         invite->ca_key = invite->config->peer_ca_key;
     }
     if (invite->ca_key == NULL &&
@@ -169,14 +183,12 @@ static enum errc check_request(struct invite *invite, struct err *err) {
     code = code == OK ? find_own_address(invite, err) : code;
     code = code == OK ? root_credentials_load(invite->config, &invite->credentials, err) : code;
     code = code == OK && invite->is_isolated ? region_check_isolation(server, err) : code;
-    if (code == OK && invite->is_witness && invite->config->identity_home[0] == '\0') {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "%s shares its identities with no other region, so it "
-                       "can have no failover group and no witness: set [identity] home",
-                       server->region);
-    }
     for (size_t i = 0; code == OK && i < invite->n; i++) {
-        code = check_guest(invite, &invite->guests[i], err);
+        struct guest *guest = &invite->guests[i];
+
+        code = check_guest(invite, guest, err);
+        guest->is_skipped = code == ERR_RESOURCE_EXISTS && arg_on(invite->cli, "if-missing");
+        code = guest->is_skipped ? OK : code;
     }
     return code;
 }
@@ -205,14 +217,15 @@ static void add_peer(struct setup *setup, const char *region, const char *addres
 }
 
 /* Adds a row of ListRegions. A witness and an isolated region need to know no witness. */
-static void add_known_peer(const struct invite *invite, const json_t *row, struct setup *setup) {
+static void add_known_peer(const struct invite *invite, const struct guest *guest,
+                           const json_t *row, struct setup *setup) {
     const bool is_witness = member_bool(row, "witness");
     AUTO(buf_fini) struct buf addresses;
 
     buf_init(&addresses, LIMIT_INVITATION);
     buf_printf(&addresses, "%s%s", is_witness ? WITNESS_PREFIX : "", member_text(row, "addresses"));
     setup->entries.failed = setup->entries.failed || addresses.failed;
-    if (announce_is_for(row) && !(is_witness && (invite->is_witness || invite->is_isolated))) {
+    if (announce_is_for(row) && !(is_witness && (guest->is_witness || invite->is_isolated))) {
         add_peer(setup, member_text(row, "name"), (const char *)addresses.data, addresses.len);
     }
 }
@@ -232,7 +245,7 @@ static void add_own_region(const struct invite *invite, struct setup *setup) {
         }
     }
     for (size_t i = 0; i < invite->n; i++) {
-        if (!invite->guests[i].is_new_region) {
+        if (!invite->guests[i].is_new_region && !invite->guests[i].is_skipped) {
             buf_printf(&list, ",%s",
                        setup_address_text(&invite->guests[i].address, SETUP_PEER, text));
         }
@@ -244,7 +257,7 @@ static void add_own_region(const struct invite *invite, struct setup *setup) {
 
 static enum errc add_for_region(const struct invite *invite, const struct guest *guest,
                                 struct setup *setup, struct err *err) {
-    const bool is_trusted = !invite->is_isolated && !invite->is_witness;
+    const bool is_trusted = !invite->is_isolated && !guest->is_witness;
     char text[LIMIT_ADDRESS + 1];
     const json_t *row;
     size_t i;
@@ -254,15 +267,28 @@ static enum errc add_for_region(const struct invite *invite, const struct guest 
     }
     add_own_region(invite, setup);
     json_array_foreach(member_get(invite->regions, "regions"), i, row) {
-        add_known_peer(invite, row, setup);
+        add_known_peer(invite, guest, row, setup);
     }
     for (const struct guest *other = invite->guests; other < invite->guests + invite->n; other++) {
-        if (other->is_new_region && other != guest && !invite->is_witness) {
-            (void)setup_address_text(&other->address, SETUP_PEER, text);
-            add_peer(setup, other->region, text, strlen(text));
+        if (other->is_new_region && other != guest && !other->is_skipped &&
+            !(guest->is_witness && other->is_witness)) {
+            char address[sizeof(WITNESS_PREFIX) + LIMIT_ADDRESS];
+
+            (void)snprintf(address, sizeof(address), "%s%s",
+                           other->is_witness ? WITNESS_PREFIX : "",
+                           setup_address_text(&other->address, SETUP_PEER, text));
+            add_peer(setup, other->region, address, strlen(address));
         }
     }
-    return is_trusted ? setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err) : OK;
+    if (!is_trusted) {
+        return OK;
+    }
+    /* The new region's server gets the key only if this one has it. */
+    if (invite->config->peer_ca_key[0] == '\0') {
+        return setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err);
+    }
+    setup_add_text(setup, SETUP_SETTING, "peer ca_key", SETUP_CA_KEY);
+    return setup_add_file(setup, SETUP_PRIVATE, SETUP_CA_KEY, invite->ca_key, err);
 }
 
 /* An isolated region creates its own root access key. Any other machine gets a copy of this node's
@@ -296,11 +322,11 @@ static enum errc add_credentials(const struct invite *invite, struct setup *setu
 static enum errc make_setup(const struct invite *invite, const struct guest *guest,
                             struct setup *setup, struct err *err) {
     const struct config *config = invite->config;
-    enum errc code = (invite->is_witness ? setup_add_witness : setup_add_node)(
+    enum errc code = (guest->is_witness ? setup_add_witness : setup_add_node)(
         setup, guest->region, guest->hosts, config->peer_ca, invite->ca_key, err);
 
     code = code == OK ? setup_add_file(setup, SETUP_PUBLIC, SETUP_CA, config->peer_ca, err) : code;
-    code = code == OK && !invite->is_witness ? add_credentials(invite, setup, err) : code;
+    code = code == OK && !guest->is_witness ? add_credentials(invite, setup, err) : code;
     if (code != OK) {
         return code;
     }
@@ -353,12 +379,11 @@ static enum errc print_line(struct cli *cli, const struct guest *guest,
         AUTO(json_text_release)
         json_t *row = MEMBERS("host", guest->address.host, "region", guest->region, "invitation",
                               (const char *)text.data);
-        out_list(cli, "invitations");
         out_row(cli, row);
         return OK;
     }
     print(stdout, "# On %s, %s %s (good once, for an hour):\n", guest->address.host,
-          arg_on(cli, "witness") ? "for the witness"
+          guest->is_witness      ? "for the witness"
           : guest->is_new_region ? "for the new region"
                                  : "for a new node of",
           guest->region);
@@ -371,7 +396,7 @@ static enum errc invite_one(const struct invite *invite, const struct guest *gue
                             struct err *err) {
     struct invitation invitation = invite->common;
     struct invitation_row row = {.kind = !guest->is_new_region ? INVITATION_NODE
-                                         : invite->is_witness  ? INVITATION_WITNESS
+                                         : guest->is_witness   ? INVITATION_WITNESS
                                          : invite->is_isolated ? INVITATION_ISOLATED_REGION
                                                                : INVITATION_REGION};
     AUTO(json_text_release) json_t *peer = NULL;
@@ -392,7 +417,7 @@ static enum errc invite_one(const struct invite *invite, const struct guest *gue
         peer =
             MEMBERS("region", guest->region, "how", invite->is_isolated ? "isolated" : "trusted");
         member_set(peer, "addresses",
-                   json_sprintf("%s%s", invite->is_witness ? WITNESS_PREFIX : "", row.address));
+                   json_sprintf("%s%s", guest->is_witness ? WITNESS_PREFIX : "", row.address));
         code = server_call(server, "AddRegion", peer, NULL, err);
     }
     code = code == OK ? store_invitation(server, &invitation, &row, &sealed, err) : code;
@@ -407,10 +432,8 @@ static enum errc invite_one(const struct invite *invite, const struct guest *gue
 }
 
 static enum errc run_invite(struct cli *cli, struct err *err) {
-    struct invite invite = {.cli = cli,
-                            .ca_key = arg_text(cli, "ca-key"),
-                            .is_isolated = arg_on(cli, "isolated"),
-                            .is_witness = arg_on(cli, "witness")};
+    struct invite invite = {
+        .cli = cli, .ca_key = arg_text(cli, "ca-key"), .is_isolated = arg_on(cli, "isolated")};
     char *const *machines = arg_words(cli, "machine", &invite.n);
     const char *given = arg_text(cli, "config");
     char path[PATH_MAX];
@@ -427,8 +450,17 @@ static enum errc run_invite(struct cli *cli, struct err *err) {
     code = server_open_local(&cli->server, realpath(given, path) != NULL ? path : given, err);
     invite.config = cli->server.config;
     code = code == OK ? check_request(&invite, err) : code;
+    if (code == OK) {
+        out_list(cli, "invitations");
+    }
     for (size_t i = 0; code == OK && i < invite.n; i++) {
-        code = invite_one(&invite, &invite.guests[i], err);
+        const struct guest *guest = &invite.guests[i];
+
+        if (guest->is_skipped) {
+            print(stderr, "%s needs no invitation.\n", guest->address.host);
+        } else {
+            code = invite_one(&invite, guest, err);
+        }
     }
     json_decref(invite.status);
     json_decref(invite.regions);
@@ -440,7 +472,8 @@ const struct command invite_commands[] = {
     {.words = "invite",
      .summary = "Invite machines as nodes of this region, or as new regions",
      .description = "Prints a line to paste on each machine. A line works once, within an hour. "
-                    "Further names for a machine's certificate may follow after commas.",
+                    "Further names for a machine's certificate may follow after commas. "
+                    "REGION=witness@HOST invites a witness together with other machines.",
      .args = ARGS(
          OPERAND(ARG_TEXT, "machine", "[REGION=]HOST[:PORT]",
                  "A new node; with REGION=, the first node of a new region", IS_REPEATED),
@@ -448,12 +481,12 @@ const struct command invite_commands[] = {
          OPT(ARG_FILE, "ca-key", "FILE", "The CA's key (default: ca.key beside the configuration)"),
          OPT_SWITCH("isolated",
                     "The new regions get neither the CA's key nor this region's identities",
-                    .group = 1),
+                    .group = 1, .keeps_abbreviations = true),
          OPT_SWITCH("witness",
                     "The new region is a witness: it votes in failover groups, but cannot read "
                     "their secrets",
                     .group = 1),
-         OPT_JSON),
+         OPT_IF_MISSING("Skip the nodes and regions that exist already"), OPT_JSON),
      .example = "node2.example.org node3.example.org\neu-west-1=node4.example.org\n--witness "
                 "eu-north-1=witness.example.org",
      .run = run_invite},

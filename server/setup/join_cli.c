@@ -122,10 +122,30 @@ static enum errc check_join(struct cli *cli, struct err *err) {
                           : install_check(cli, err);
 }
 
+/* A repeated command may have no invitation, because `invite --if-missing` prints none. */
+static bool has_joined(struct site *site, const struct cli *cli) {
+    char kept[PATH_MAX];
+    struct err ignored;
+
+    if (!arg_on(cli, "if-missing")) {
+        return false;
+    }
+    const bool is_done =
+        site_open(site, arg_text(cli, "dir"), arg_text(cli, "data"), &ignored) == OK &&
+        install_is_done(site, cli) && access(site_path(site, KEPT, kept), F_OK) != 0;
+
+    site_close(site, true);
+    return is_done;
+}
+
 static enum errc run_join(struct cli *cli, struct err *err) {
     static struct site site;
     struct invitation invitation;
     struct setup setup;
+
+    if (has_joined(&site, cli)) {
+        return install_confirm(&site, NULL, cli, err);
+    }
     enum errc code = read_invitation(&invitation, err);
 
     setup_init(&setup);
@@ -139,6 +159,12 @@ static enum errc run_join(struct cli *cli, struct err *err) {
               "Region %s is set up in %s. Keep a copy of its " SETUP_ROOT_KEY
               " elsewhere: without it the region's secrets are lost.\n",
               setup_find(&setup, SETUP_FACT, "region"), site.folder);
+    }
+    /* An isolated region has an account of its own, and can be in no group. */
+    if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL &&
+        setup_find(&setup, SETUP_FACT, "account") == NULL) {
+        print(stdout, "To use it against the loss of a site, run in the region that has the "
+                      "secrets: redoubt protect\n");
     }
     code = code == OK ? install_start(&site, &setup, cli, err) : code;
     setup_fini(&setup);

@@ -274,7 +274,21 @@ static enum errc enrol(const struct cli *cli, struct err *err) {
     return code;
 }
 
+static bool is_enrolled(const struct cli *cli) {
+    AUTO(enrolment_fini) struct enrolment enrolment;
+    struct err ignored;
+    const bool is_read = read_identity(cli, &enrolment, &ignored) == OK;
+
+    if (is_read) {
+        print(stdout, "This machine is enrolled as %s already.\n", enrolment.name.name);
+    }
+    return is_read;
+}
+
 static enum errc run_enrol(struct cli *cli, struct err *err) {
+    if (arg_on(cli, "if-missing") && is_enrolled(cli)) {
+        return OK;
+    }
     const mode_t mask = umask(022);
     enum errc code = enrol(cli, err);
 
@@ -419,7 +433,8 @@ const struct command machine_commands[] = {
      .description = "Reads the line that `redoubt machine invite` printed from standard input. "
                     "With systemd and the Debian package, it also starts redoubt-agent.",
      .args = ARGS(
-         OPT_DIR, OPT_SWITCH("replace", "Give up the identity that this machine has"),
+         OPT_DIR, OPT_SWITCH("replace", "Give up the identity that this machine has", .group = 1),
+         OPT_SWITCH("if-missing", "Succeed if this machine is enrolled already", .group = 1),
          OPT_SWITCH("start", "Do not start redoubt-agent", .initial = "yes"),
          OPERAND(ARG_TEXT, "invitation", "INVITATION", "", IS_OPTIONAL, IS_REPEATED, IS_HIDDEN)),
      .example = "< invitation.txt",

@@ -22,9 +22,9 @@ enum {
 #define SETUP_ROOT_KEY    "root.key"
 #define SETUP_CREDENTIALS "credentials"
 #define SETUP_CA          "ca.crt"
-/* The CA's private key, and a shell script that exports the administrator's access key. Both are
- * for the operator, so the systemd service's user cannot read them. Neither is copied to a node
- * that joins an existing region. */
+/* The CA's private key, with which the server renews certificates, and a shell script that exports
+ * the administrator's access key. The systemd service's user cannot read the script. Neither is
+ * copied to a node that joins an existing region. */
 #define SETUP_CA_KEY      "ca.key"
 #define SETUP_ADMIN_ENV   "admin.env"
 

@@ -134,7 +134,7 @@ void site_close(struct site *site, bool is_kept) {
     buf_fini(&site->made);
 }
 
-static bool has_data(const struct site *site) {
+bool site_has_data(const struct site *site) {
     char path[PATH_MAX];
 
     return (folder_path(path, site->data, "node-id", NULL, NULL) == OK && is_there(path)) ||
@@ -142,7 +142,7 @@ static bool has_data(const struct site *site) {
 }
 
 enum errc site_check_new(const struct site *site, struct err *err) {
-    if (is_there(site->config) || has_data(site)) {
+    if (is_there(site->config) || site_has_data(site)) {
         return err_set(err, ERR_RESOURCE_EXISTS,
                        "this machine has a node already (%s). Nothing was changed",
                        is_there(site->config) ? site->config : site->data);
@@ -151,7 +151,7 @@ enum errc site_check_new(const struct site *site, struct err *err) {
 }
 
 void site_claim_data(struct site *site) {
-    site->has_made_data = !has_data(site);
+    site->has_made_data = !site_has_data(site);
 }
 
 const char *site_path(const struct site *site, const char *name, char out[PATH_MAX]) {

@@ -24,6 +24,7 @@ MUSTCHECK enum errc site_open(struct site *site, const char *folder, const char 
                               struct err *err);
 /* Deletes the files that this command created, unless `is_kept`. */
 void site_close(struct site *site, bool is_kept);
+bool site_has_data(const struct site *site);
 /* Returns ERR_RESOURCE_EXISTS if a configuration or a node's data exists already. */
 MUSTCHECK enum errc site_check_new(const struct site *site, struct err *err);
 

@@ -45,7 +45,7 @@ LAYERS = {
     "cluster": ["cluster", "cluster/raft/core", "cluster/raft/transport", "cluster/raft", "cluster/scheduler", "cluster/root_key"],
     "rotation": ["rotation/database", "rotation"],
     "backup": ["backup/target", "backup", "backup/manager"],
-    "api": ["api/http", "api/protocol", "api/operations", "api/access", "api/iam", "api/iam/apply", "api/restore", "api/sts", "api/signin", "api/rolesanywhere", "api/kms", "api/secretsmanager", "api/ssm",
+    "api": ["api/http", "api/protocol", "api/operations", "api/access", "api/iam", "api/restore", "api/sts", "api/signin", "api/rolesanywhere", "api/iam/apply", "api/kms", "api/secretsmanager", "api/ssm",
             "api/feed", "api", "api/copies", "api/peer", "api/status", "api/browse", "api/admin", "api/listeners"],
     "transfer": ["transfer", "transfer/files", "transfer/vault", "transfer/aws", "transfer/region"],
     "server": ["server/config", "server/node", "server/command", "server/app", "server/agent", "server/cli", "server/dev", "server/setup", "server"],

@@ -44,7 +44,7 @@ set(ALL false_alarms helm install kit_downloads packages portable
 
 # These files never run under AddressSanitizer and UndefinedBehaviorSanitizer. They measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
-set(WITHOUT_SANITIZERS agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
+set(WITHOUT_SANITIZERS production agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
     dev_moves dev_nodes directory false_alarms faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
@@ -53,12 +53,12 @@ set(WITHOUT_SANITIZERS agent_systemd back_in_time balancers backup backup_drill 
 # A process starts slowly under the sanitizers, so CI uses them only for the files in this list. Those files send bad input or cover the main paths.
 # CI runs all other files with the release build, and the tier all repeats them under the sanitizers.
 set(SANITIZED_IN_CI attacks bad_input failing_memory feed group_automatic group_majority group_pipeline groups harness iam import_files parameters rotation
-    stops sts trust_anchors web_tokens wire)
+    apply_deployment settings stops sts trust_anchors web_tokens wire)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
 # checks, waiting watchers, the tests' helpers, and failover groups.
 # The longer ones do so in the tier all.
 set(WITH_THREADS any_node feed harness group_automatic group_majority group_pipeline)
-set(WITH_THREADS_LATE damaged_stores failover_groups group_home kit_front reload sick_nodes status)
+set(WITH_THREADS_LATE damaged_stores failover_groups group_home kit_front reload renewal settings sick_nodes status)
 
 # The Debian packages that a file needs besides the common ones.
 set(COMMON_PACKAGES python3-boto3 awscli libfaketime openssl)
@@ -74,11 +74,12 @@ needs(python3-seccomp console kit_front login sign_in)
 needs("fonts-inter;fonts-jetbrains-mono" console)
 needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases group_drill rotation_databases rotation_page sandbox)
 needs(postgresql group_rotation)
+needs(libpq5 production)
 needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, which the test unpacks
 needs("mariadb-server-core;mariadb-client-core;cracklib-runtime" database_mariadb)
 needs("systemd;libseccomp2" sandbox)
 needs("softhsm2;opensc" root_key)
-needs(python3-cryptography backup_restore create_session signing_helper trust_anchors)
+needs(python3-cryptography apply_deployment backup_restore create_session signing_helper trust_anchors)
 needs("softhsm2;iproute2;golang-go;ca-certificates;jq" signing_helper)
 needs(valgrind budget)
 needs("mount;procps" run)
@@ -98,13 +99,14 @@ needs(nginx-light balancers history_groups tools_group_keys)
 needs(haproxy balancers)
 needs("iproute2;golang-go;ca-certificates" soak)
 needs("build-essential;debhelper;rpm;mmdebstrap;systemd;systemd-container;skopeo;umoci" packages portable)
-needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd)
+needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd production)
 needs("lintian;curl;jq" packages)
 needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
 set(COSTS packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_keys=90 one_name=60 witness=120 witness_secrecy=50 balancers=45 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
+    production=200 protect=30 renewal=60 settings=70
     crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=130 backup_targets=120 history_members=120
     damaged_stores=110 sick_nodes=110 directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
     canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80

@@ -24,6 +24,7 @@ from cluster import Cluster, eventually, wait_in_sync
 from functions import Functions, Template
 from releases import release_binary
 from runbook import region_command
+from settings import edit
 from sickness import HANG, delay_syncs, disk_environment, flip_a_bit
 from test_compare import restore_an_old_copy, set_interval
 from test_group_status import CUT, discard_conflicts
@@ -49,6 +50,7 @@ class Watch:
     def __init__(self, prometheus, job):
         self.prometheus, self.job, self.nodes = prometheus, job, {}
         self.fired, self.resolved = set(), set()
+        self.ignored = "RedoubtDataAtRisk"  # most stories have a secret without a replica
 
     def scrape(self, cluster, *more):
         """All nodes, and `more`."""
@@ -76,8 +78,9 @@ class Watch:
         deadline, own = time.monotonic() + PATIENCE, f'{{job="{self.job}"}}'
         while True:
             meanwhile()
-            firing = {self.name(alert) for alert in self.prometheus.firing(self.job)}
-            if firing == set(alerts) and (alerts or not self.prometheus.now(f"ALERTS{own} or up{own} == 0")):
+            firing = {self.name(alert) for alert in self.prometheus.firing(self.job) if alert["labels"]["alertname"] != self.ignored}
+            pending = f'ALERTS{{job="{self.job}",alertname!="{self.ignored}"}}'
+            if firing == set(alerts) and (alerts or not self.prometheus.now(f"{pending} or up{own} == 0")):
                 break
             assert time.monotonic() < deadline, f"{self.job}: {sorted(firing)} fire, not {sorted(alerts)}"
             time.sleep(0.5)
@@ -147,6 +150,7 @@ def a_node_is_sealed_and_another_cloned(watch):
 def redoubt(watch):
     """The job of the example: its node has never answered. Later its certificates end."""
     with Cluster([EAST]) as cluster:
+        edit(cluster.config(EAST), peer={"renew": "false"})
         watch.scrape(cluster)
         watch.expect(f"NodeDown {EAST}")
         cluster.start()
@@ -171,6 +175,53 @@ def redoubt(watch):
         watch.expect(f"ReloadRefused {EAST}")
         cluster.config(EAST).write_text(settings)
         install(ending_in(15))
+        watch.expect()
+
+
+@story
+def certificates_cannot_be_renewed(watch):
+    """The node has lost the authority's key. The authority is then cut down to 300 days, and gets its ten years back."""
+    with Cluster([EAST]) as cluster:
+        authority, key = cluster.data / "ca.crt", cluster.data / "ca.key"
+        path, good = cluster.node_folder(EAST) / "node.crt", authority.read_bytes()
+        request = openssl("-x509toreq", "-key", path.with_suffix(".key"), "-copy_extensions", "copy", input=path.read_bytes())
+        path.write_bytes(openssl("-req", "-CA", authority, "-CAkey", key, "-copy_extensions", "copy", "-days", "100", input=request))
+        edit(cluster.config(EAST), peer={"ca_key": None})
+        authority.write_bytes(openssl("-key", key, "-days", "300", input=good))
+        watch.scrape(cluster.start())
+        watch.expect(f"RenewalFailing {EAST}", f"AuthorityEnding {EAST}")
+        authority.write_bytes(good)
+        edit(cluster.config(EAST), peer={"ca_key": key})
+        cluster.processes[EAST].send_signal(signal.SIGHUP)
+        watch.expect()
+
+
+@story
+def settings_do_not_work_everywhere(watch):
+    """One follower names a backup folder that is missing. Later no node can read its identity providers."""
+    with Cluster([EAST], nodes=3) as cluster:
+        watch.begin(cluster.start())
+        follower, target, mount = cluster.followers(EAST)[0], cluster.folder / "backups", cluster.folder / "mount"
+        target.mkdir()
+        edit(cluster.config(follower), backup={"target": mount / "backups"})
+        cluster.processes[follower].send_signal(signal.SIGHUP)
+        groups.command(cluster, EAST, "config", "set", f"backup.target={target}")
+        watch.expect(f"BackupTargetUnusable {follower}")
+        mount.symlink_to(cluster.folder)
+        groups.command(cluster, EAST, "config", "set", f"identity.web_providers={cluster.folder}/missing.json")
+        watch.expect(*(f"SettingRefused {node}" for node in cluster.nodes_of()))
+        groups.command(cluster, EAST, "config", "unset", "identity.web_providers")
+        watch.expect()
+
+
+@story
+def a_secret_is_in_one_region(watch):
+    watch.ignored = ""
+    with Cluster([EAST, WEST]) as cluster:
+        watch.begin(cluster.start())
+        cluster.client(EAST).create_secret(Name="alone", SecretString="value")
+        watch.expect(f"DataAtRisk {EAST}")
+        groups.command(cluster, EAST, "protect")
         watch.expect()
 
 

@@ -34,7 +34,7 @@ exec nsenter --net="/run/netns/$4" unshare --mount --cgroup --pid --fork --mount
     mount -t overlay none -o "lowerdir=$1,upperdir=upper,workdir=work,volatile" root
     export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
     exec systemd-nspawn --quiet --boot --directory=root --machine="$2" --register=no --keep-unit \
-        --resolv-conf=off --timezone=off --link-journal=no --console=pipe' sh "$2" "$3"
+        --resolv-conf=off --timezone=off --link-journal=no --console=pipe $3' sh "$2" "$3" "$5"
 """
 FETCH = """set -e
 mount -t overlay none -o "lowerdir=$1,upperdir=fetched,workdir=work" root
@@ -102,12 +102,12 @@ class Machine:
         self.name, self.address, self.folder, self.group = name, address, folder, group
         self.process, self.pid, self.boot_command = None, None, None
 
-    def boot(self, lower, namespace, hosts):
+    def boot(self, lower, namespace, hosts, options):
         for part in ("upper/etc", "work", "root"):
             (self.folder / part).mkdir(parents=True)
         (self.folder / "upper/etc/hosts").write_text(hosts)
         (self.folder / "upper/etc/hostname").write_text(f"{self.name}\n")
-        self.boot_command = ["sh", "-c", BOOT, "sh", self.group, lower, self.name, namespace]
+        self.boot_command = ["sh", "-c", BOOT, "sh", self.group, lower, self.name, namespace, options]
         self.switch_on()
 
     def switch_on(self):
@@ -122,9 +122,22 @@ class Machine:
         self.switch_on()
         self.pid = eventually(self.first_process, SECONDS, what=f"{self.name}'s systemd")
 
-    def install_build(self):
-        """Installs the tested program, the libraries that it needs and the units, which is much quicker than building the package."""
-        for library in re.findall(r"=> (/\S+)", run("ldd", BINARY)):
+    def replace(self):
+        """Destroys the machine, and boots a bare one with the same name and address."""
+        self.switch_off()
+        kept = {name: (self.folder / "upper/etc" / name).read_text() for name in ("hosts", "hostname")}
+        shutil.rmtree(self.folder)
+        for part in ("upper/etc", "work", "root"):
+            (self.folder / part).mkdir(parents=True)
+        for name, text in kept.items():
+            (self.folder / "upper/etc" / name).write_text(text)
+        self.switch_on()
+        self.wait()
+
+    def install_build(self, *loaded):
+        """Installs the tested program, the libraries that it needs and the units, which is much quicker than building the package.
+        `loaded` are the paths of libraries that the program opens by itself."""
+        for library in [*loaded, *re.findall(r"=> (/\S+)", run("ldd", BINARY, *loaded))]:
             if not self.path(library[1:]).exists():
                 shutil.copy(library, self.path(library[1:]))
         shutil.copy(BINARY, self.path("usr/bin/redoubt"))
@@ -179,12 +192,13 @@ class Machine:
 
 class Machines(dict):
     """By their names, which they all can resolve. `package` lies in the user's home. apt can install it, and the packages `others`.
-    `package` may be None; see Machine.install_build."""
+    `package` may be None; see Machine.install_build. `shared` has folders of this machine by the paths at which all machines see them."""
 
-    def __init__(self, names, package, *others, release=None):
+    def __init__(self, names, package, *others, release=None, shared=None):
         if os.geteuid() != 0:
             lacks("root's rights, to run containers")
         super().__init__()
+        self.options = " ".join(f"--bind={folder}:{path}" for path, folder in (shared or {}).items())
         in_memory = shutil.disk_usage(MEMORY).free > ROOM  # apt writes tens of thousands of files
         self.network, self.folder = None, pathlib.Path(tempfile.mkdtemp(prefix="redoubt-debian-", dir=MEMORY if in_memory else None))
         try:
@@ -215,7 +229,7 @@ class Machines(dict):
         hosts = "127.0.0.1 localhost\n" + "".join(f"{self.network.address(i)} {name}\n" for i, name in enumerate(names))
         for i, name in enumerate(names):
             self[name] = Machine(name, self.network.address(i), self.folder / name, own_control_group() / self.network.namespace(i))
-            self[name].boot(lower, self.network.namespace(i), hosts)
+            self[name].boot(lower, self.network.namespace(i), hosts, self.options)
         for machine in self.values():
             machine.wait()
 

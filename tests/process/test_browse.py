@@ -95,7 +95,7 @@ def test_states_are_counted_filtered_and_sorted(redoubt):
     everything = browse(redoubt)
     assert everything["Access"] == "All" and not everything["Incomplete"]
     assert counts(everything) == {"All": 8, "Failing": 3, "ReplicaFailed": 2, "RotationFailing": 1, "Rotating": 1,
-                                  "Replicated": 4, "Replica": 1, "Deleted": 1}
+                                  "Replicated": 4, "Replica": 1, "Deleted": 1, "AtRisk": 4}
     assert folders(everything) == [("app/", 3, 2), ("apple/", 1, 0), ("ops/", 2, 1), ("shop/", 1, 0)]
     assert [folder["Name"] for folder in everything["Folders"] if folder["HasFolders"]] == ["app/"]
     assert folders(browse(redoubt, Prefix="app/")) == [("app/api/", 2, 1)]

@@ -122,9 +122,11 @@ class Deployment:
                    "secrets": f"{ACCOUNT}:{self.secret.rpartition(':')[2]}", "addresses": self.address, "backup": "00000000000000ab",
                    "document": "{}", "principal": f"arn:aws:iam::{ACCOUNT}:root", "action": "secretsmanager:ListSecrets",
                    "group": "sample", "regions": f"{self.region},{self.other}", "name": "sample", "role": "machines", "first_region": self.region,
-                   "ticket_sha256": "ab" * 32, "lifetime": 3600, "expires_in": 3600}
+                   "scope": "all", "ticket_sha256": "ab" * 32, "lifetime": 3600, "expires_in": 3600}
         special = {"ApplyIdentities": {"document": json.dumps({"accounts": {ACCOUNT: {"users": {"applied": {}}}}})},
                    "MoveIdentityHome": {"region": EAST},
+                   "ChangeSettings": {"document": json.dumps({"quotas.tags": "60"})},
+                   "ListRegionalKeys": {"account": ACCOUNT},
                    "SignOutPerson": {"account": ACCOUNT, "user": "signed-out"},
                    "InviteMachine": {"account": ACCOUNT},
                    "RevokeMachine": {"account": ACCOUNT},

@@ -80,9 +80,9 @@ def test_a_healthy_group(healthy):
 
 def test_secrets_without_a_replica_are_counted(healthy):
     replicate(healthy, "replicated", WEST)
-    eventually(lambda: "without a replica" not in status(healthy, EAST).stdout, every=0.1)
+    eventually(lambda: "secret would be lost" not in status(healthy, EAST).stdout, every=0.1)
     healthy.client(WEST).create_secret(Name="alone", SecretString="value")
-    eventually(lambda: f"\nSecrets without a replica: 1 in {WEST}\n" in status(healthy, EAST).stdout, every=0.1)
+    eventually(lambda: f"\n - {WEST}: 1 secret would be lost.\n" in status(healthy, EAST).stdout, every=0.1)
     expect(healthy)
     assert [healthy.metric(region, "redoubt_secrets_without_replica") for region in (EAST, WEST)] == [0, 1]
 

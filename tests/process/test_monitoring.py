@@ -111,6 +111,11 @@ TIMES = {
     "CertificateExpiring": (5, 0, {"certificate_expiry_timestamp_seconds": steps(ago(-14 * DAY), ago(1 - 14 * DAY))}),
     "CertificateAlmostExpired": (5, 0, {"certificate_expiry_timestamp_seconds": steps(ago(-2 * DAY), ago(1 - 2 * DAY))}),
     "CertificateRefused": (5, 0, {"certificate_refused": steps(0, 1)}),
+    "RenewalFailing": (60, 0, {"certificate_renewal_failing": steps(0, 1)}),
+    "AuthorityEnding": (5, 0, {'certificate_expiry_timestamp_seconds{certificate="authority"}': steps(ago(-365 * DAY), ago(1 - 365 * DAY))}),
+    "SettingRefused": (5, 0, {"settings_refused": steps(0, 1)}),
+    "DataAtRisk": (60, 1, {"secrets_at_risk": steps(0, 1), "kms_keys_at_risk": always(0)}),
+    "BackupTargetUnusable": (30, 0, {"backup_target_unusable": steps(0, 1)}),
     "ReloadRefused": (5, 0, {"reload_refused": steps(0, 1)}),
     "PeerUnreachable": (5, 1, {"replication_outage" + PEER: steps(0, 1)}),
     "ReplicationLag": (5, 1, {"replication_lag_seconds" + PEER: steps(300, 301)}),
@@ -177,6 +182,7 @@ def test_durations_and_thresholds(tmp_path):
         series += node(alert, faults)
         checks += fires(alert, f'job="{alert}",region="east"', BEGIN + begins, END + ends - 1)
     series += node("GroupPrimariesDisagree", {"failover_group_primary" + GROUP: always(1)}, instance="b")
+    series.append({"series": 'redoubt_node_info{job="DataAtRisk",instance="b",region="west"}', "values": always(1)})
     # The leader dies during a fault, and for a minute nobody reports it: the alert stays.
     lag = "replication_lag_seconds" + PEER
     series += node("election", {lag: "0x9 999x29 stale", "up": "1x39 0x75", "node_info": "1x39 stale"})

@@ -422,10 +422,7 @@ def prepare_application_site(machines, reader):
     for name in ("west1", "europe1"):
         reader.enter(f"sudo redoubt invite {NODES[name]}={name}", "east1")
         reader.enter("echo redoubt1-… | sudo redoubt join", name)
-    for name in NODES:
-        with machines[name].path("etc/redoubt/redoubt.conf").open("a") as config:
-            config.write(f"\n[rotation]\nprivate_networks = {machines['db1'].address}/32\n")
-        machines[name].run("sudo systemctl restart redoubt")
+    machines["east1"].run(f"sudo redoubt config set rotation.private_networks={machines['db1'].address}/32")
     eventually(lambda: machines["east1"].attempt("sudo redoubt status").returncode == 0, 60, 0.2, "a status without problems")
 
 

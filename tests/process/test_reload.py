@@ -14,6 +14,7 @@ import pytest
 
 import certificates
 import logins
+import test_settings
 from administrator import ask, error_of
 from clock import Clock
 from cluster import ACCOUNT, BINARY, DOOR_OFFSETS, Cluster, eventually, statuses, wait_in_sync
@@ -109,9 +110,9 @@ def test_a_reload_says_what_it_took_and_what_waits(two):
     said = reload(two)
     assert named(said, "server.reload") and not named(said, "server.setting_changed", "server.setting_needs_restart", "server.credentials_changed")
     token = "token-in-a-url"
-    changes = {"node": {"cache_mib": 64}, "api": {"forward": "false"}, "audit": {"http": f"http://127.0.0.1:1/{token}"},
+    changes = {"node": {"cache_mib": 64}, "api": {"forward": "false"}, "rotation": {"lambda_endpoint": f"http://127.0.0.1:1/{token}"},
                "peers": {"ap-south-1": "127.0.0.1:1"}}
-    waiting = ["[node] cache_mib", "[audit] http", "[peers]"]
+    waiting = ["[node] cache_mib", "[rotation] lambda_endpoint", "[peers]"]
     said = reload(two, **changes)
     assert settings_in(said, "server.setting_changed") == ["[api] forward"]
     assert settings_in(said, "server.setting_needs_restart") == waiting
@@ -412,7 +413,7 @@ def test_paths_of_the_peer_files():
 
 
 def test_every_setting_that_a_reload_takes_is_proven():
-    assert {name for name, row in reference().items() if row[2] != "no"} == PROVEN
+    assert {name for name, row in reference().items() if row[2] != "no"} == PROVEN | set(test_settings.PROVEN)
 
 
 def test_every_line_of_a_json_log_is_json():

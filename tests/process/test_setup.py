@@ -393,3 +393,22 @@ def test_what_root_makes_in_the_data_folder_is_the_services(machines):
         act()
         assert {path.name for path in data.rglob("*") if path.lstat().st_uid != 4711} == {"earlier", "link", "folder link", "second name"}
         assert {path.stat().st_uid for path in a.folder.iterdir() if path != data} == {0}
+
+
+def test_every_step_can_be_repeated_and_a_witness_is_invited_with_the_sites(machines):
+    a, b, c, d, *_ = machines
+    assert "Try dc-1" in redoubt("init", "--region", "dc1", "--dir", a.folder, status=2).stderr
+    init = ("init", "--if-missing", "--host", a.host, "--dir", a.folder, "--region")
+    assert "redoubt protect" in redoubt(*init, EAST).stdout
+    assert "already" in redoubt(*init, EAST).stdout and f"not of {WEST}" in redoubt(*init, WEST, status=1).stderr
+    guests = (b.host, f"{WEST}={c.host}", f"{EUROPE}=witness@{d.host}")
+    for machine, invitation in zip((b, c, d), a.start().invite(*guests)):
+        assert ("redoubt protect" in machine.join(invitation, "--if-missing").stdout) == (machine is not b)
+        assert "already" in machine.start().join("", "--if-missing").stdout
+    assert json.loads(a.run("invite", *guests, "--if-missing", "--json").stdout) == {"invitations": []}
+    assert not (d.folder / "ca.key").exists() and not (d.folder / "api.crt").exists()
+    assert f"--witness {EUROPE}" in a.run("protect").stdout
+
+    line = json.loads(a.run("machine", "invite", "web", "--role", "web", "--secret", "app/*", "--json").stdout)["invitation"]
+    enrol = ("machine", "enrol", "--if-missing", "--dir", a.folder.parent / "web")
+    assert "with the role" in redoubt(*enrol, text=line).stdout and "already" in redoubt(*enrol).stdout

@@ -59,7 +59,7 @@ def promote(cluster, region, name):
 def test_problems_and_alerts_know_the_same_failures():
     """The unit test api/status/overview_judge shows that `status` really reports each kind."""
     table = re.findall(r'(?m)^X\(\w+, "(\w+)", (\w+)\)$', (ROOT / "api/status/overview_problems.def").read_text())
-    kinds = {kind for kind, severity in table if severity != "NOTICE"}
+    kinds = {kind for kind, severity in table if severity not in ("NOTICE", "LOSS")}
     rules = re.findall(r"(?s)- alert: (\w+)\n(.*?)(?=- alert: |\Z)", (ROOT / "packaging/monitoring/alerts.yml").read_text())
     named = {alert: set("".join(re.findall(r"(?m)^ +problems: (.*)$", rule)).split()) for alert, rule in rules}
     assert len(kinds) > 30 and len(named) > 30

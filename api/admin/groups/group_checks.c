@@ -535,8 +535,8 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
                other->config->name, here, other->config->account);
     } else if (other != NULL && other->id != checks->id) {
         OBJECT(check,
-               "The group overlaps the group %s of %s (account %s, prefix \"%s\"). Choose another "
-               "name or prefix.",
+               GROUP_OVERLAP_REASON
+               " %s of %s (account %s, prefix \"%s\"). Choose another name or prefix.",
                other->config->name, here, other->config->account, other->config->prefix);
     } else if (other == NULL && groups != NULL && groups->n_items >= LIMIT_GROUPS) {
         OBJECT(check, "%s is a member of %d groups, which is the limit. Delete one of them.", here,

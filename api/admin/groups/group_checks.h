@@ -7,7 +7,10 @@
 
 #include "api/admin/groups/group_survey.h"
 
-#define GROUP_OBSTACLE(X) OUT_MEMBER(X, STR, region) OUT_MEMBER(X, STR, reason)
+/* `redoubt protect` recognizes the obstacle that begins with these words. */
+#define GROUP_OVERLAP_REASON "The group overlaps the group"
+
+#define GROUP_OBSTACLE(X)    OUT_MEMBER(X, STR, region) OUT_MEMBER(X, STR, reason)
 DECLARE_SHAPE_STRUCT(group_obstacle, GROUP_OBSTACLE)
 extern const struct shape group_obstacle_shape;
 

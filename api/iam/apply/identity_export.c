@@ -1,6 +1,7 @@
 #include "api/iam/apply/identity_export.h"
 
 #include "api/access/user_groups.h"
+#include "api/iam/apply/identity_anywhere.h"
 #include "api/iam/iam_resources.h"
 #include "model/json_guard.h"
 #include "model/json_text.h"
@@ -11,8 +12,9 @@
 enum { PAGE_BYTES = 256 * 1024 }; /* soft: of entries */
 
 static const enum directory_kind kinds[] = {
-    DIRECTORY_ACCOUNT, DIRECTORY_POLICY,           DIRECTORY_GROUP,
-    DIRECTORY_ROLE,    DIRECTORY_INSTANCE_PROFILE, DIRECTORY_USER};
+    DIRECTORY_ACCOUNT,      DIRECTORY_POLICY,           DIRECTORY_GROUP,
+    DIRECTORY_ROLE,         DIRECTORY_INSTANCE_PROFILE, DIRECTORY_USER,
+    DIRECTORY_TRUST_ANCHOR, DIRECTORY_ANYWHERE_PROFILE};
 static const char *const sections[DIRECTORY_KINDS] = {[DIRECTORY_POLICY] = "policies",
                                                       [DIRECTORY_GROUP] = "groups",
                                                       [DIRECTORY_ROLE] = "roles",
@@ -170,10 +172,26 @@ static json_t *object_in(struct page *page, json_t *object, const char *member) 
     return json_object_get(object, member);
 }
 
+static void add_anywhere(struct page *page, const Redoubt__DirectoryEntry *entry) {
+    enum directory_kind kind;
+    const Redoubt__AnywhereResource *resource = directory_anywhere_resource(entry, &kind);
+    const char *list;
+    json_t *description = identity_anywhere_describe(entry, &list);
+    json_t *account = object_in(page, page->accounts, resource->account);
+
+    put(page, object_in(page, object_in(page, account, ANYWHERE_SECTION), list), resource->id,
+        description);
+}
+
 static void add(struct page *page, const Redoubt__DirectoryEntry *entry) {
     const struct iam_resource from = iam_resource_of(entry);
 
-    if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ACCOUNT) {
+    if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_TRUST_ANCHOR ||
+        entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ANYWHERE_PROFILE) {
+        if (page->choice->has_anywhere) {
+            add_anywhere(page, entry);
+        }
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ACCOUNT) {
         const char *name = entry->account->name;
         put(page, object_in(page, page->accounts, entry->account->id), "name",
             json_string(name != NULL ? name : ""));

@@ -27,33 +27,32 @@ struct splitter {
     bool no_memory;
 };
 
-enum errc identity_file_read(const char *path, size_t max, json_t **ret_document, json_t **ret_text,
-                             struct err *err) {
-    AUTO(json_text_release) json_t *document = NULL;
-    struct secret text = {NULL, 0};
+enum errc identity_text_parse(const char *path, const void *text, size_t len, json_t **ret,
+                              struct err *err) {
     json_error_t error;
+
+    *ret = json_guard_load(text, len, JSON_REJECT_DUPLICATES, &error);
+    if (*ret != NULL) {
+        return OK;
+    }
+    return err_set(err, ERR_INVALID_PARAMETER, "%s:%d:%d: %s: %s",
+                   strcmp(path, "-") == 0 ? "standard input" : path, error.line, error.column,
+                   json_error_code(&error) == json_error_duplicate_key ? "a member is given twice"
+                                                                       : "this is not JSON",
+                   error.text);
+}
+
+enum errc identity_file_read(const char *path, size_t max, json_t **ret, struct err *err) {
+    AUTO(json_text_release) json_t *document = NULL;
+    AUTO(secret_fini) struct secret text = {NULL, 0};
     enum errc code = text_file_read(path, max, &text, err);
 
+    code = code == OK ? identity_text_parse(path, text.data, text.len, &document, err) : code;
     if (code != OK) {
         return code;
     }
-    document = json_guard_load(text.data, text.len, JSON_REJECT_DUPLICATES, &error);
-    if (document == NULL) {
-        code =
-            err_set(err, ERR_INVALID_PARAMETER, "%s:%d:%d: %s: %s",
-                    strcmp(path, "-") == 0 ? "standard input" : path, error.line, error.column,
-                    json_error_code(&error) == json_error_duplicate_key ? "a member is given twice"
-                                                                        : "this is not JSON",
-                    error.text);
-    } else if (ret_text != NULL) {
-        *ret_text = json_stringn((const char *)text.data, text.len);
-        code = *ret_text != NULL ? OK : err_default(err, ERR_NO_MEMORY);
-    }
-    if (ret_document != NULL) {
-        *ret_document = json_incref(document);
-    }
-    secret_fini(&text);
-    return code;
+    *ret = json_stringn((const char *)text.data, text.len);
+    return *ret != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 }
 
 enum errc identity_parts_check(json_t *document, struct err *err) {
@@ -63,7 +62,9 @@ enum errc identity_parts_check(json_t *document, struct err *err) {
     json_object_foreach(document, name, value) {
         if (strcmp(name, "accounts") != 0) {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "Unknown member \"%.64s\". The allowed members are: accounts.", name);
+                           "Unknown member \"%.64s\". The allowed members are: accounts settings "
+                           "region_settings failover_groups.",
+                           name);
         }
     }
     return json_is_object(json_object_get(document, "accounts"))

@@ -6,12 +6,13 @@
 
 #include "model/json_text.h"
 
-/* Reads a JSON file, or standard input if `path` is "-". *ret_document receives the parsed
- * document, and *ret_text the unparsed text wrapped in a JSON string. The caller owns both. Pass
- * NULL for a result that is not needed. The message for a syntax error includes the line and
- * column. */
-MUSTCHECK enum errc identity_file_read(const char *path, size_t max, json_t **ret_document,
-                                       json_t **ret_text, struct err *err);
+/* Parses the JSON of the file `path`. The caller owns *ret. The message for a syntax error includes
+ * the line and column. */
+MUSTCHECK enum errc identity_text_parse(const char *path, const void *text, size_t len,
+                                        json_t **ret, struct err *err);
+/* Reads a JSON file, or standard input if `path` is "-", and checks its syntax. Sets *ret to an
+ * owned JSON string with the unparsed text. */
+MUSTCHECK enum errc identity_file_read(const char *path, size_t max, json_t **ret, struct err *err);
 /* Checks that the document's only member is the object "accounts". The client must check this
  * before splitting, because the server receives only the parts. */
 MUSTCHECK enum errc identity_parts_check(json_t *document, struct err *err);

@@ -1,5 +1,6 @@
 #include "api/iam/apply/identity_plan.h"
 
+#include "api/iam/apply/identity_anywhere.h"
 #include "api/iam/apply/identity_steps.h"
 #include "api/iam/iam_resources.h"
 #include "base/wipe.h"
@@ -153,7 +154,7 @@ static bool delete_unlisted(void *arg, const char *name, const Redoubt__Director
     return pruning->code == OK;
 }
 
-/* Also deletes the account's entries of the kinds that no document lists. */
+/* Also deletes the account's entries of the kinds that a document need not list. */
 static enum errc delete_account(struct identity_steps *steps) {
     static const enum directory_kind unlisted[] = {
         DIRECTORY_OPEN_ID_PROVIDER, DIRECTORY_TRUST_ANCHOR, DIRECTORY_ANYWHERE_PROFILE,
@@ -270,8 +271,8 @@ static enum errc check_trust(struct identity_steps *steps, const json_t *wanted)
 }
 
 static enum errc change_account(struct identity_steps *steps, const json_t *wanted, bool is_new) {
-    enum errc code =
-        identity_check(steps, wanted, "name policies groups users roles instance_profiles");
+    enum errc code = identity_check(
+        steps, wanted, "name policies groups users roles instance_profiles " ANYWHERE_SECTION);
 
     if (code == OK) {
         code = apply_name(steps, wanted, is_new);
@@ -292,7 +293,8 @@ static enum errc change_account(struct identity_steps *steps, const json_t *want
             code = remove_unwanted(steps, sections[i], wanted);
         }
     }
-    return code;
+    return code == OK ? identity_anywhere_apply(steps, json_object_get(wanted, ANYWHERE_SECTION))
+                      : code;
 }
 
 static enum errc apply_accounts(struct identity_steps *steps, const json_t *document, bool is_new) {

@@ -4,6 +4,7 @@
 #include "api/protocol/shape.h"
 #include "base/wipe.h"
 #include "model/json_guard.h"
+#include "model/partition.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -189,21 +190,30 @@ enum errc identity_take(struct identity_steps *steps, const Redoubt__DirectoryCh
     return code == OK ? OK : identity_fail(steps, code, "%s", errc_sentence(code));
 }
 
-static enum errc run(struct identity_steps *steps, const struct op *op, const char *request,
-                     struct arena *arena) {
-    const struct caller root = {
-        .kind = CALLER_ROOT, .account = steps->account, .arn = "", .user_id = steps->account};
-    struct iam_request in = {.user = NULL};
+enum errc identity_decode(struct identity_steps *steps, const struct op *op, const char *request,
+                          struct arena *arena, void *in) {
+    struct err err;
+    const enum errc code = shape_decode(op->in, (const uint8_t *)request, strlen(request),
+                                        steps->ground->quotas, arena, in, &err);
+
+    return code == OK ? OK : identity_fail(steps, code, "%s", err.message);
+}
+
+enum errc identity_prepare(struct identity_steps *steps, const struct op *op, const void *in,
+                           struct arena *arena) {
+    const char *arn = arena_printf(arena, "arn:%s:iam::%s:root",
+                                   partition_of_region(steps->ground->region), steps->account);
+    const struct caller root = {.kind = CALLER_ROOT,
+                                .account = steps->account,
+                                .arn = arn != NULL ? arn : "",
+                                .user_id = steps->account};
     struct err err;
     struct op_context context = context_of(steps, &root, arena, &err);
     struct op_command command = {.message = NULL};
-    enum errc code = shape_decode(op->in, (const uint8_t *)request, strlen(request),
-                                  steps->ground->quotas, arena, &in, &err);
 
     context.op = op;
-    if (code == OK) {
-        code = op->prepare(&context, &in, &command);
-    }
+    const enum errc code = op->prepare(&context, in, &command);
+
     if (code != OK) {
         return identity_fail(steps, code, "%s", err.message);
     }
@@ -214,13 +224,16 @@ static enum errc run(struct identity_steps *steps, const struct op *op, const ch
 enum errc identity_do(struct identity_steps *steps, const char *operation, json_t *request) {
     const struct op *op = op_find(AWS_IAM, operation);
     char *text = steps->no_memory ? NULL : json_guard_dump(request, JSON_COMPACT);
+    struct iam_request in = {.user = NULL};
     struct arena arena;
     enum errc code;
 
     CHECK(op != NULL && op->class == OP_WRITE && op->in->size == sizeof(struct iam_request));
     json_decref(request);
     arena_init(&arena, LIMIT_REQUEST_ARENA);
-    code = text != NULL ? run(steps, op, text, &arena) : err_default(steps->err, ERR_NO_MEMORY);
+    code = text != NULL ? identity_decode(steps, op, text, &arena, &in)
+                        : err_default(steps->err, ERR_NO_MEMORY);
+    code = code == OK ? identity_prepare(steps, op, &in, &arena) : code;
     arena_fini(&arena);
     wipe_free(text);
     return code;

@@ -71,6 +71,11 @@ bool identity_is_document(const json_t *document, const char *text);
 /* An operation of IAM. `request` is taken; NULL: there was no memory for it. */
 MUSTCHECK enum errc identity_do(struct identity_steps *steps, const char *operation,
                                 json_t *request);
+/* These two functions are the halves of identity_do, for an operation of any service. */
+MUSTCHECK enum errc identity_decode(struct identity_steps *steps, const struct op *op,
+                                    const char *request, struct arena *arena, void *in);
+MUSTCHECK enum errc identity_prepare(struct identity_steps *steps, const struct op *op,
+                                     const void *in, struct arena *arena);
 /* What an operation may use that the root of an account asks for. Borrows. */
 struct op_context identity_context(const struct identity_ground *ground, const struct caller *root,
                                    struct arena *arena, struct err *err);

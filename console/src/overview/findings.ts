@@ -17,12 +17,16 @@ export interface Finding {
 export const shorten = (text: string): string =>
   text.replace(/Failed to connect to (\S+) port (\d+) after \d+ ms: Could(n't| not) connect to server/g, "no connection to $1:$2");
 
+const STATES: Record<string, string | undefined> = {
+  replication_failed: "ReplicaFailed",
+  rotations_failing: "RotationFailing",
+  loss_of_secrets: "AtRisk",
+};
+
 function pageOf({ kind = "", region }: Problem): Finding["page"] {
-  if (kind === "replication_failed" || kind === "rotations_failing") {
-    return {
-      title: "Show secrets",
-      href: href(["secrets"], { region, state: kind === "replication_failed" ? "ReplicaFailed" : "RotationFailing" }),
-    };
+  const state = STATES[kind];
+  if (state !== undefined) {
+    return { title: "Show secrets", href: href(["secrets"], { region, state }) };
   }
   if (kind.startsWith("backup_")) {
     return { title: "Show backups", href: href(["backups"], { region }) };

@@ -14,7 +14,7 @@ import { type LinkView, linkViews } from "./links";
 import { type RegionView, regionViews } from "./model";
 import { RegionCard } from "./regions";
 import { reportsOf, type Status } from "./status";
-import { Checking, NoVerdict, Verdict } from "./verdict";
+import { Checking, Losses, NoVerdict, Verdict } from "./verdict";
 
 const POLL_MS = 1000;
 const LOCAL_POLL_MS = 3000;
@@ -87,6 +87,7 @@ export function OverviewPage() {
       {status?.dev === true && mayInjectFaults === true && <DemoPanel />}
       <OtherRegionNotice via={via} />
       {whole.error !== null && <NoVerdict error={whole.error} answeredMs={whole.value?.answeredMs} retry={retry} />}
+      {whole.error === null && isCurrent && views && <Losses {...views} />}
       {whole.error === null && (isCurrent && views ? <Verdict {...views} /> : <Checking />)}
       {views && <Deployment {...views} via={via} isCurrent={isCurrent} />}
       {status === undefined && whole.error === null && <Loading lines={6} />}

@@ -98,6 +98,7 @@ export interface Status {
   problems: Problem[];
   problems_omitted?: number;
   notices?: Problem[];
+  losses?: Problem[];
 }
 
 /** Returns the regions' reports. A relayed report replaces the region's silence, and names the witness in `reached_by`. */

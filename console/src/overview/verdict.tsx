@@ -126,6 +126,21 @@ export function Verdict({ status, regions, links }: { status: Status; regions: r
   );
 }
 
+/** Says what the loss of each site would cost. An older release does not report that. */
+export function Losses({ status, regions }: { status: Status; regions: readonly RegionView[] }) {
+  if (status.losses === undefined) {
+    return null;
+  }
+  const losses = mergeFindings(status.losses, regions);
+  return (
+    <section class="verdict plain" aria-label="Loss of a site">
+      <Folded title={losses.length > 0 ? `If a site were lost now: ${losses[0]?.places[0]}: ${losses[0]?.what}` : "The loss of any one site would cost nothing."}>
+        <Findings findings={losses} areNotices />
+      </Folded>
+    </section>
+  );
+}
+
 export function Checking() {
   return <Banner tone="plain" title="Checking…" about="Waiting for the reports of all regions." />;
 }

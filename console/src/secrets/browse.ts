@@ -14,6 +14,7 @@ export const STATES = [
   "Replicated",
   "Replica",
   "Deleted",
+  "AtRisk",
 ] as const;
 export type State = (typeof STATES)[number];
 

@@ -19,6 +19,7 @@ const TITLES: Record<State, string> = {
   Replicated: "Replicated",
   Replica: "Replicas",
   Deleted: "Scheduled for deletion",
+  AtRisk: "In this region only",
 };
 /** The other filters are offered only while they find something. */
 const ALWAYS_OFFERED: readonly State[] = ["All", "Failing", "Rotating", "Replicated", "Deleted"];

@@ -21,6 +21,7 @@
 static struct plain_server *server;
 static struct function_setting listed[4];
 static struct functions_settings settings;
+static live_networks networks;
 static struct functions *functions;
 static char folder[64], key_path[128], program_path[128], url[64];
 static struct err err;
@@ -45,8 +46,11 @@ static int setup(void **state) {
     (void)snprintf(key_path, sizeof(key_path), "%s/key", folder);
     (void)snprintf(program_path, sizeof(program_path), "%s/program", folder);
     memset(listed, 0, sizeof(listed));
-    settings = (struct functions_settings){
-        .listed = listed, .lambda_endpoint = "", .private_networks = "", .world = world_system()};
+    networks = "";
+    settings = (struct functions_settings){.listed = listed,
+                                           .lambda_endpoint = "",
+                                           .private_networks = &networks,
+                                           .world = world_system()};
     functions = NULL;
     return 0;
 }
@@ -313,7 +317,7 @@ static void test_settings_that_are_none(void **state) {
     list("rotate", FUNCTION_PROGRAM, "/bin/true");
     (void)snprintf(listed[0].user, sizeof(listed[0].user), "no-such-user-here");
     refuse("there is no user no-such-user-here");
-    settings.private_networks = "here";
+    networks = "here";
     refuse("here is not a network");
 }
 

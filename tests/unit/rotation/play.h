@@ -264,6 +264,8 @@ static inline void on_told(void *arg, const struct rotation_event *event) {
 
 /* ---- The test's hand ---- */
 
+static live_networks no_networks = "";
+
 static inline struct runner *new_runner_in(const struct world *world, unsigned parallel,
                                            unsigned paced_commits) {
     const struct runner_options options = {.scheduler = fake.scheduler,
@@ -273,7 +275,7 @@ static inline struct runner *new_runner_in(const struct world *world, unsigned p
                                                      .world = world,
                                                      .quotas = &fake.quotas,
                                                      .region = EAST,
-                                                     .networks = "",
+                                                     .networks = &no_networks,
                                                      .retry_ms = RETRY_MS,
                                                      .told_cb = on_told},
                                            .parallel = parallel,

@@ -49,6 +49,7 @@ static void be_healthy(void) {
         (struct backup_brief){.is_there = true, .newest_ms = NOW_MS, .proven_ms = NOW_MS};
     region.checks = (struct overview_checks){.is_there = true,
                                              .counted_ms = NOW_MS,
+                                             .risks.is_there = true,
                                              .is_overdue_known = true,
                                              .compares = true,
                                              .has_backup_target = true,
@@ -90,6 +91,9 @@ static struct overview evaluate(void) {
     }
     for (size_t i = 0; i < overview.n_notices; i++) {
         note_kind(&overview.notices[i]);
+    }
+    for (size_t i = 0; i < overview.n_losses; i++) {
+        note_kind(&overview.losses[i]);
     }
     return overview;
 }
@@ -612,6 +616,72 @@ static void test_how_one_of_two_members_goes_on(void **state) {
     assert_says("redoubt failover --to us-east-1 --group apps\n");
 }
 
+/* Gives `region` three nodes that agree. */
+static void add_followers(void) {
+    region.nodes[0].checks.settings =
+        (struct settings_report){.is_there = true, .digests = "a.b=1", .hosts = "shared"};
+    for (; region.n_nodes < 3; region.n_nodes++) {
+        region.nodes[region.n_nodes] = region.nodes[0];
+        region.nodes[region.n_nodes].id = region.n_nodes + 1;
+        region.nodes[region.n_nodes].is_leader = false;
+    }
+}
+
+static void test_settings_and_renewals(void **state) {
+    struct overview_node_checks *const last = &region.nodes[2].checks;
+
+    FINDS("", add_followers());
+    FINDS("setting_refused", add_followers(), SAY(last->settings.refused, "a.b"));
+    FINDS("(settings_overridden)", add_followers(), SAY(last->settings.overridden, "a.b"));
+    FINDS("(settings_differ)", add_followers(), SAY(last->settings.digests, "a.b=2"));
+    FINDS("(settings_differ)", add_followers(), SAY(last->settings.digests, ""));
+    FINDS("(settings_differ)", add_followers(), SAY(last->settings.digests, "a.b=1,c.d=1"));
+    FINDS("", add_followers(), SAY(last->settings.hosts, "own,shared"));
+    FINDS("(certificate_names_differ)", add_followers(), SAY(last->settings.hosts, "own"));
+    FINDS("backup_target_unusable", add_followers(), last->is_backup_target_unusable = true);
+    FINDS("backup_failing", add_followers(), last->is_backup_target_unusable = true,
+          region.backup.is_failing = true);
+    FINDS("(renewal_failing)", add_followers(), last->settings.is_renewal_failing = true);
+    FINDS("", add_followers(), last->authority_ends_s = NOW_S + 365 * DAY_S);
+    FINDS("(authority_ending)", add_followers(), last->authority_ends_s = NOW_S + 364 * DAY_S);
+}
+
+/* Each loss is written as its kind and the first letter of its region. */
+static const char *losses_found(void) {
+    static char out[1024];
+    struct overview overview = evaluate();
+    size_t len = 0;
+
+    out[1] = '\0';
+    for (size_t i = 0; i < overview.n_losses; i++) {
+        len += (size_t)snprintf(out + len, sizeof(out) - len, " %s:%c", overview.losses[i].kind,
+                                overview.losses[i].region[0]);
+    }
+    overview_fini(&overview);
+    return out + 1;
+}
+
+#define LOSES(kinds, ...)                                                                          \
+    be_healthy();                                                                                  \
+    west.checks.copies_identities = true;                                                          \
+    __VA_ARGS__;                                                                                   \
+    assert_string_equal(losses_found(), kinds)
+
+static void test_what_the_loss_of_a_region_costs(void **state) {
+    LOSES("", add_majority_group(3));
+    LOSES("loss_of_home:u", (void)0);
+    LOSES("loss_of_secrets:e loss_of_keys:e loss_of_primaries:e", add_majority_group(3),
+          west.checks.risks = (struct overview_risks){true, 1, 1, 1});
+    LOSES("loss_of_writes:u loss_of_home:u", add_group());
+    LOSES("loss_of_writes:u loss_of_home:u loss_of_writes:e", add_majority_group(2));
+    LOSES("loss_of_group:u loss_of_home:u", add_group(), own_group.members[0].failed = 1);
+    LOSES("loss_of_writes:u loss_unknown:e", add_majority_group(3), lose(&west));
+    LOSES("loss_unknown:e", add_majority_group(3), west.checks.risks.is_there = false);
+    LOSES("loss_unknown:e", add_majority_group(3), west.checks.counted_ms = 0);
+    LOSES("loss_without_backup:u loss_of_audit:u", add_majority_group(3), add_followers(),
+          region.checks.has_backup_target = false);
+}
+
 /* Runs last. A kind that nothing reports would satisfy the comparison with the alert rules. */
 static void test_every_kind_was_reported(void **state) {
     for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
@@ -662,6 +732,8 @@ int main(void) {
         cmocka_unit_test(test_a_majority_of_three),
         cmocka_unit_test(test_the_group_of_the_identities),
         cmocka_unit_test(test_how_one_of_two_members_goes_on),
+        cmocka_unit_test(test_settings_and_renewals),
+        cmocka_unit_test(test_what_the_loss_of_a_region_costs),
         cmocka_unit_test(test_every_kind_was_reported)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,6 +22,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#define ORDER(ca, key, region_, node_)                                                             \
+    (&(struct tls_order){                                                                          \
+        .ca_cert_path = (ca), .ca_key_path = (key), .region = (region_), .node = (node_)})
+
 #define REGION "us-east-1"
 
 enum place { CA, NODE_A, NODE_B, ANONYMOUS, OTHER_CA, OTHER, EXTRA, PLACES };
@@ -144,9 +148,9 @@ static void test_a_request_becomes_a_certificate(void **state) {
     assert_made(tls_request_create(keys[EXTRA], &request, &err), &err);
     assert_int_equal(stat(keys[EXTRA], &st), 0);
     assert_int_equal(st.st_mode & 07777, 0600);
-    assert_made(
-        tls_request_sign(certs[CA], keys[CA], request.data, request.len, REGION, a_id, &cert, &err),
-        &err);
+    assert_made(tls_request_sign(ORDER(certs[CA], keys[CA], REGION, a_id), request.data,
+                                 request.len, &cert, &err),
+                &err);
     write_file(certs[EXTRA], &cert);
     assert_int_equal(tls_cert_name(certs[EXTRA], &name, &err), OK);
     assert_string_equal(name.region, REGION);
@@ -159,14 +163,14 @@ static void test_a_request_becomes_a_certificate(void **state) {
     /* A key is never written over. */
     assert_int_equal(tls_request_create(keys[EXTRA], &request, &err), ERR_RESOURCE_EXISTS);
     /* Who signs decides on the names, and must be able to. */
-    assert_int_equal(
-        tls_request_sign(certs[CA], keys[CA], request.data, request.len, "a.b", a_id, &cert, &err),
-        ERR_INVALID_PARAMETER);
-    assert_int_equal(tls_request_sign(certs[CA], keys[OTHER_CA], request.data, request.len, REGION,
-                                      a_id, &cert, &err),
+    assert_int_equal(tls_request_sign(ORDER(certs[CA], keys[CA], "a.b", a_id), request.data,
+                                      request.len, &cert, &err),
+                     ERR_INVALID_PARAMETER);
+    assert_int_equal(tls_request_sign(ORDER(certs[CA], keys[OTHER_CA], REGION, a_id), request.data,
+                                      request.len, &cert, &err),
                      ERR_CRYPTO);
-    assert_int_equal(tls_request_sign(certs[NODE_A], keys[NODE_A], request.data, request.len,
-                                      REGION, a_id, &cert, &err),
+    assert_int_equal(tls_request_sign(ORDER(certs[NODE_A], keys[NODE_A], REGION, a_id),
+                                      request.data, request.len, &cert, &err),
                      ERR_CRYPTO);
     buf_fini(&request);
     buf_fini(&cert);
@@ -178,8 +182,9 @@ static void assert_no_request(const void *data, size_t len) {
     struct err err;
 
     buf_init(&cert, REQUEST_MAX);
-    assert_int_equal(tls_request_sign(certs[CA], keys[CA], data, len, REGION, a_id, &cert, &err),
-                     ERR_MALFORMED);
+    assert_int_equal(
+        tls_request_sign(ORDER(certs[CA], keys[CA], REGION, a_id), data, len, &cert, &err),
+        ERR_MALFORMED);
     assert_int_equal(cert.len, 0);
     assert_int_equal(ERR_peek_error(), 0);
     buf_fini(&cert);
@@ -234,8 +239,8 @@ static void test_requests_that_are_none(void **state) {
     assert_no_request(large, sizeof(large));
     /* Of a good one nothing but the key is taken. */
     buf_init(&cert, REQUEST_MAX);
-    assert_made(tls_request_sign(certs[CA], keys[CA], (const uint8_t *)text, len, REGION, b_id,
-                                 &cert, &err),
+    assert_made(tls_request_sign(ORDER(certs[CA], keys[CA], REGION, b_id), (const uint8_t *)text,
+                                 len, &cert, &err),
                 &err);
     write_file(certs[EXTRA], &cert);
     assert_int_equal(tls_cert_name(certs[EXTRA], &name, &err), OK);

@@ -436,10 +436,11 @@ static void answer_join(struct exchange *exchange, const struct buf *body) {
     buf_init(&text, 65536);
     if (admin_text_read(body, "request", request, sizeof(request))) {
         assert_true(admin_text_read(body, "id", joiner, sizeof(joiner)));
-        assert_int_equal(tls_request_sign(listener.ca, listener.ca_key, (const uint8_t *)request,
-                                          strlen(request), "us-east-1", strtoull(joiner, NULL, 16),
-                                          &certificate, &err),
-                         OK);
+        const struct tls_order order = {listener.ca, listener.ca_key, "us-east-1",
+                                        .node = strtoull(joiner, NULL, 16)};
+        assert_int_equal(
+            tls_request_sign(&order, (const uint8_t *)request, strlen(request), &certificate, &err),
+            OK);
         buf_append_str(&more, ",\"certificate\":\"");
         for (size_t i = 0; i < certificate.len; i++) {
             if (certificate.data[i] == '\n') {

@@ -135,7 +135,9 @@ static void test_operands_stand_anywhere(void **state) {
 
 static void test_wrong_usage(void **state) {
     expect_refusal("", "REGION is missing");
-    expect_refusal("nowhere", "REGION must be a name such as us-east-1");
+    expect_refusal("DC1", "REGION must be a name such as us-east-1: words in small letters and "
+                          "then a number, joined by hyphens. The name is part of every ARN, and "
+                          "AWS's clients refuse other forms. Try dc-1");
     expect_refusal("eu-west-1 --account 12", "--account must be an account of twelve digits");
     expect_refusal("eu-west-1 --id 0000000000000000",
                    "--id must be an id of 16 hexadecimal digits");

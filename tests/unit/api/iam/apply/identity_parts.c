@@ -39,7 +39,7 @@ static void expect_mistake(const char *text, const char *message) {
     scratch_make(folder);
     (void)snprintf(path, sizeof(path), "%s/file", folder);
     assert_true(save_text(path, text, SAVED_WITH_MARK, 0600));
-    assert_int_equal(identity_file_read(path, 4096, &document, NULL, &err), ERR_INVALID_PARAMETER);
+    assert_int_equal(identity_file_read(path, 4096, &document, &err), ERR_INVALID_PARAMETER);
     assert_null(document);
     assert_non_null(strstr(err.message, message));
     scratch_remove(folder);
@@ -74,8 +74,8 @@ static enum errc check_text(const char *text) {
 static void test_accounts_are_all_there_is(void **state) {
     assert_int_equal(check_text("{\"accounts\":{}}"), OK);
     assert_int_equal(check_text("{\"acounts\":{\"1\":{}}}"), ERR_INVALID_PARAMETER);
-    assert_string_equal(err.message,
-                        "Unknown member \"acounts\". The allowed members are: accounts.");
+    assert_string_equal(err.message, "Unknown member \"acounts\". The allowed members are: "
+                                     "accounts settings region_settings failover_groups.");
     assert_int_equal(check_text("{\"accounts\":{},\"users\":{}}"), ERR_INVALID_PARAMETER);
     assert_int_equal(check_text("{\"accounts\":[]}"), ERR_INVALID_PARAMETER);
     assert_int_equal(check_text("[{\"accounts\":{}}]"), ERR_INVALID_PARAMETER);

@@ -1,0 +1,154 @@
+/* Says what the loss of each region would cost now. A region without findings could be lost without
+ * any harm, so a region that could not be checked gets a finding too. */
+#include "api/status/overview_judge.h"
+#include "base/print.h"
+
+#include <string.h>
+
+static size_t count_sites(const struct overview *overview) {
+    size_t n = 0;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        n += overview->regions[i].is_witness ? 0 : 1;
+    }
+    return n;
+}
+
+static void advise_protection(struct judge *judge) {
+    if (count_sites(judge->overview) < 2) {
+        ADVISE(judge, "Add a region with `redoubt invite REGION=HOST`, and then run: ");
+    } else {
+        ADVISE(judge, "Run in %s: ", judge->region->region);
+    }
+    ADVISE(judge, "redoubt protect");
+}
+
+static void judge_data(struct judge *judge) {
+    const struct overview_risks *risks = &judge->region->checks.risks;
+    const char *fate = judge->region->checks.has_backup_target ? "would be left only in the backups"
+                                                               : "would be lost";
+    char many[COUNT_TEXT];
+
+    if (risks->secrets > 0) {
+        REPORT(judge, PROBLEM_LOSS_OF_SECRETS, "%s %s.",
+               count_text(many, risks->secrets, "secret", "secrets"), fate);
+        advise_protection(judge);
+    }
+    if (risks->keys > 0) {
+        REPORT(judge, PROBLEM_LOSS_OF_KEYS, "%s %s, and clients could not decrypt with %s.",
+               count_text(many, risks->keys, "KMS key", "KMS keys"), fate,
+               risks->keys == 1 ? "it" : "them");
+        advise_protection(judge);
+    }
+    if (risks->replicated > 0) {
+        REPORT(judge, PROBLEM_LOSS_OF_PRIMARIES,
+               "%s would be left only as replicas, which have other ARNs and need a promotion.",
+               count_text(many, risks->replicated, "secret", "secrets"));
+        advise_protection(judge);
+    }
+}
+
+static bool has_complete_member(const struct group_summary *group) {
+    for (size_t i = 0; i < group->n_members; i++) {
+        const struct group_member_summary *member = &group->members[i];
+
+        if (!member->is_witness && !member->is_joining && member->refusal[0] == '\0' &&
+            member->failed == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A group that has chosen automatic failover lacks only members that work. */
+static void advise_group(struct judge *judge, const struct group_summary *group) {
+    if (group->is_automatic) {
+        ADVISE(judge, "To see which member is missing: redoubt failover-group show %s",
+               group->name);
+    } else if (judge->overview->n_regions < 3) {
+        ADVISE(judge,
+               "Add a third region or a witness with `redoubt invite`, and then run: redoubt "
+               "protect");
+    } else {
+        ADVISE(judge, "For an automatic failover, run: redoubt protect");
+    }
+}
+
+static void judge_group(struct judge *judge, const struct group_summary *group) {
+    const bool is_primary = strcmp(group->primary, judge->region->region) == 0;
+    const bool needs_majority = group_summary_needs_majority(group);
+
+    if (is_primary && !has_complete_member(group)) {
+        REPORT(judge, PROBLEM_LOSS_OF_GROUP,
+               "No other region is known to have all secrets of the failover group %s.",
+               group->name);
+        ADVISE(judge, "To see what is missing: redoubt failover-group show %s", group->name);
+    } else if (is_primary ? !group->can_fail_over : needs_majority && group->spare == 0) {
+        REPORT(judge, PROBLEM_LOSS_OF_WRITES,
+               "The failover group %s would take no writes until somebody intervenes%s.",
+               group->name, needs_majority ? "" : ", and could lose the latest ones");
+        advise_group(judge, group);
+    }
+}
+
+static void judge_home(struct judge *judge) {
+    const struct overview_checks *checks = &judge->region->checks;
+    const struct group_summary *group = judge_find_identities(judge->overview);
+
+    if (count_sites(judge->overview) > 1 &&
+        (group != NULL ? strcmp(group->primary, judge->region->region) == 0 && !group->can_fail_over
+                       : !checks->copies_identities)) {
+        REPORT(judge, PROBLEM_LOSS_OF_HOME,
+               "Users, keys and policies could not be changed until somebody moves their home.");
+        if (group != NULL) {
+            advise_group(judge, group);
+        } else {
+            advise_protection(judge);
+        }
+    }
+}
+
+static void judge_copies(struct judge *judge) {
+    const struct overview_region *region = judge->region;
+    bool lacks_audit_copy = false;
+
+    for (size_t i = 0; i < region->n_nodes; i++) {
+        const struct settings_report *settings = &region->nodes[i].checks.settings;
+
+        lacks_audit_copy |= settings->is_there && !settings->has_audit_copy;
+    }
+    if (!region->checks.has_backup_target) {
+        REPORT(judge, PROBLEM_LOSS_WITHOUT_BACKUP, "There would be no backup to restore.");
+        ADVISE(judge, "Name a place outside the site: redoubt config set backup.target=PLACE");
+    }
+    if (lacks_audit_copy) {
+        REPORT(judge, PROBLEM_LOSS_OF_AUDIT, "The audit trail would be lost.");
+        ADVISE(judge, "Send it to another site: redoubt config set audit.syslog=tcp:HOST:514");
+    }
+}
+
+void judge_losses(struct judge *judge) {
+    const struct overview_region *region = judge->region;
+    const bool is_counted = region->checks.counted_ms != 0 && region->checks.risks.is_there;
+
+    if (!region->answers || (!region->is_witness && !is_counted)) {
+        REPORT(judge, PROBLEM_LOSS_UNKNOWN, "The cost is unknown, because the region %s.",
+               region->answers ? "was not checked completely" : "does not answer");
+        return;
+    }
+    if (!region->is_witness) {
+        judge_data(judge);
+    }
+    for (size_t i = 0; i < region->n_groups; i++) {
+        const struct group_summary *source =
+            overview_group_source(judge->overview, &region->groups[i]);
+
+        if (source != NULL && group_summary_is_member(&region->groups[i])) {
+            judge_group(judge, source);
+        }
+    }
+    if (!region->is_witness) {
+        judge_home(judge);
+        judge_copies(judge);
+    }
+}

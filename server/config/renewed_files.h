@@ -1,0 +1,23 @@
+/* Finds the certificates that a node has renewed (docs/certificates.md).
+ *
+ * The service cannot write to its configuration folder, so a renewed certificate and its key share
+ * one file in the data folder. The file's first line has the fingerprint of the configured
+ * certificate. If an operator replaces that certificate, the renewed one is no longer used. */
+#ifndef SERVER_CONFIG_RENEWED_FILES_H
+#define SERVER_CONFIG_RENEWED_FILES_H
+
+#include "crypto/tls/tls.h"
+#include "server/config/config.h"
+
+/* Points the settings of each certificate and key at the renewed file if there is one, and
+ * otherwise at the configured files. */
+void renewed_files_select(struct config *config);
+
+/* Returns the files in use, with [peer] ca as their authority. Borrows the configuration. */
+struct tls_files config_files_in_use(const struct config *config, enum certificate_kind kind);
+
+/* Stores a renewed certificate and its key, both in PEM, after checking that they can be used. */
+MUSTCHECK enum errc renewed_files_store(const struct config *config, enum certificate_kind kind,
+                                        const char *certificate, const char *key, struct err *err);
+
+#endif

@@ -1,0 +1,26 @@
+/* Combines a node's file with the settings that `redoubt config set` has stored. The file wins over
+ * a value for the region, and that wins over a value for all regions.
+ *
+ * The server keeps the stored values that it uses in a file of its data folder. It therefore starts
+ * with them, and commands that read the configuration see them. That file is only a cache. */
+#ifndef SERVER_CONFIG_STORED_SETTINGS_H
+#define SERVER_CONFIG_STORED_SETTINGS_H
+
+#include "api/shared_settings.h"
+#include "server/config/config.h"
+
+/* Replaces the stored values that `config` has by those in `stored`. */
+void stored_settings_merge(struct config *config, const struct shared_settings *stored);
+bool stored_settings_are_used(const struct config *config);
+/* Gives the defaults back to the settings that have stored values. */
+void stored_settings_drop(struct config *config);
+
+/* Merges the cache. A cache that is missing or cannot be read counts as empty. */
+void stored_settings_load(struct config *config);
+/* Writes the cache if its content would change. */
+MUSTCHECK enum errc stored_settings_save(const struct config *config, struct err *err);
+
+/* With a NULL `value`, this function checks only the name. */
+setting_check_fn stored_setting_check;
+
+#endif

@@ -1,0 +1,120 @@
+"""One file describes a deployment (docs/apply.md): settings, failover groups and Roles Anywhere, in YAML or as `export --all` prints it."""
+import json
+import pathlib
+import subprocess
+import textwrap
+
+import pytest
+
+import groups
+import page
+from certificates import Certificate
+from cluster import ACCOUNT, BINARY, Cluster
+from groups import EAST, EUROPE, WEST
+
+PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/apply.md").read_text()
+AUTHORITY = Certificate("CN=Example CA", is_ca=True)
+
+
+def example():
+    """Returns the page's file, with a real certificate."""
+    text = "\n".join(next(block for block in page.blocks(PAGE) if block[0] == "settings:")) + "\n"
+    line = next(line for line in text.splitlines() if "BEGIN CERTIFICATE" in line)
+    return text.replace(line + "\n", textwrap.indent(AUTHORITY.pem, line[:line.index("-")]))
+
+
+def apply(cluster, text, *options, status=0):
+    text = text if isinstance(text, str) else json.dumps(text)
+    done = subprocess.run([BINARY, "apply", "-", *options, "--config", cluster.config(EAST)], input=text, capture_output=True, text=True, timeout=120)
+    assert done.returncode == status, done.stdout + done.stderr
+    return done.stdout if "--json" in options else done.stdout + done.stderr
+
+
+def export(cluster):
+    return groups.command(cluster, EAST, "export", "--all")
+
+
+def anywhere(**section):
+    return {"accounts": {ACCOUNT: {"roles_anywhere": section}}}
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster() as running:
+        yield running.start()
+
+
+def test_the_example_is_applied_once_and_its_export_rebuilds_a_deployment(cluster):
+    before = export(cluster)
+    planned = apply(cluster, example(), "--dry-run", status=3)
+    assert all(line in planned for line in ("+ setting quotas.tags = 100", "+ trust-anchor example", "redoubt failover-group create apps"))
+    assert export(cluster) == before
+    assert len(json.loads(apply(cluster, example(), "--json"))["changes"]) == planned.count("\n  ")
+    assert apply(cluster, example(), "--dry-run") == "nothing changes\n"
+    whole = export(cluster)
+    assert apply(cluster, whole, "--dry-run", "--prune") == "nothing changes\n"
+    assert groups.command(cluster, EAST, "export").keys() == {"accounts"} and "roles_anywhere" not in groups.run(cluster, EAST, "export").stdout
+    with Cluster() as other:
+        apply(other.start(), whole)
+        assert export(other) == whole
+        arns = [one.client(EAST, service="rolesanywhere").list_trust_anchors()["trustAnchors"][0]["trustAnchorArn"] for one in (cluster, other)]
+        assert arns[0] == arns[1]
+
+
+def test_a_group_follows_its_description(cluster):
+    def change(**wanted):
+        apply(cluster, {"failover_groups": {"ops": wanted}})
+        found = export(cluster)["failover_groups"]["ops"]
+        assert {name: found[name] for name in wanted} == wanted
+    change(prefix="ops/db/", regions=[EAST, WEST], map_keys=[f"{EAST}=alias/a,{WEST}=alias/b"])
+    change(prefix="ops/", regions=[EAST, WEST, EUROPE], acks="majority", automatic=True, prefer=[WEST], map_keys=[])
+    groups.command(cluster, EAST, "switchover", "--group", "ops", "--to", WEST)
+    change(regions=[EAST, EUROPE], acks="1", automatic=False, prefer=[])
+    assert "can only get shorter" in apply(cluster, {"failover_groups": {"ops": {"prefix": "ops/db/"}}}, status=1)
+    apply(cluster, {"failover_groups": {"ops": None}})
+    assert "ops" not in export(cluster)["failover_groups"]
+
+
+def test_a_changed_trust_anchor_keeps_its_arn_and_its_revocations(cluster):
+    api = cluster.client(EAST, service="rolesanywhere", retries=3)
+    apply(cluster, anywhere(trust_anchors={"kept": {"certificates": AUTHORITY.pem}}))
+    anchor = next(row for row in api.list_trust_anchors()["trustAnchors"] if row["name"] == "kept")
+    api.import_crl(name="crl", crlData=AUTHORITY.crl(1), trustAnchorArn=anchor["trustAnchorArn"], enabled=True)
+    assert "~ trust-anchor kept: enabled, tags" in apply(cluster, anywhere(trust_anchors={"kept": {"enabled": False, "tags": {"team": "a"}}}))
+    after = api.get_trust_anchor(trustAnchorId=anchor["trustAnchorId"])["trustAnchor"]
+    assert (after["trustAnchorArn"], after["source"], after["enabled"]) == (anchor["trustAnchorArn"], anchor["source"], False)
+    assert "kept" not in apply(cluster, {"accounts": {ACCOUNT: {"users": {"extra": {}}}}}, "--prune", "--dry-run", status=3)
+    assert "- trust-anchor kept" in apply(cluster, anywhere(trust_anchors={"kept": None}))
+    assert api.list_crls()["crls"] == []  # the anchor still listed its CRL
+
+
+def test_a_profile_loses_what_the_file_removes(cluster):
+    policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}]}
+    apply(cluster, anywhere(profiles={"narrow": {"session_policy": policy, "mappings": {"x509Subject": ["CN"]}}}))
+    assert "~ anywhere-profile narrow: session_policy" in apply(cluster, anywhere(profiles={"narrow": {"session_policy": None}}))
+    profile = next(row for row in export(cluster)["accounts"][ACCOUNT]["roles_anywhere"]["profiles"].values() if row["name"] == "narrow")
+    assert "session_policy" not in profile and profile["mappings"] == {"x509Subject": ["CN"]}
+
+
+@pytest.mark.parametrize("section, message", [
+    ("setings: {}", 'Unknown member "setings"'), ("settings: [a]", "settings: This must be an object"),
+    ("settings: {backup.targt: /b}", "Did you mean backup.target?"), ("settings: {a: {b: {c: d}}}", "a.b: This must be given once"),
+    ("region_settings: {dc1: {}}", "the name of a region"), ("failover_groups: {g: {region: []}}", 'Unknown member "region"'),
+    ("failover_groups: {g: {regions: us-east-1}}", "a list of strings"), ("failover_groups: {g: {}}", 'needs two "regions"'),
+    ("settings: {a: 1\nb", "standard input: "), ("settings: {}\nsettings: {}", "given twice")])
+def test_a_mistake_is_named_before_anything_changes(cluster, section, message):
+    assert message in apply(cluster, f"accounts:\n  {ACCOUNT}:\n    users: {{never: {{}}}}\n{section}\n", status=1)
+    assert "never" not in groups.run(cluster, EAST, "user", "list").stdout
+
+
+@pytest.mark.parametrize("entry", [{"certificates": 5}, {"tags": []}, {"tags": {"a": 1}}, {"name": 7}, {"enabled": "yes"}, {"nonsense": 1}, [], {}])
+def test_a_malformed_trust_anchor_is_refused_with_its_place(cluster, entry):
+    assert "roles_anywhere.trust_anchors.bad" in apply(cluster, anywhere(trust_anchors={"bad": entry}), status=1)
+
+
+def test_user_create_can_be_repeated(cluster):
+    words = ("user", "create", "ann", "--policy", "SecretsManagerReadWrite", "--env")
+    assert "AWS_SECRET_ACCESS_KEY" in groups.run(cluster, EAST, *words, "--if-missing").stdout
+    again = groups.run(cluster, EAST, *words, "--if-missing")
+    assert (again.returncode, again.stdout) == (0, "") and groups.run(cluster, EAST, *words).returncode == 1
+    assert len(groups.command(cluster, EAST, "access-key", "list", "--user", "ann")["access_keys"]) == 1

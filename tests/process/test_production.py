@@ -1,0 +1,199 @@
+"""Types docs/production.md on bare Debian machines with systemd. The deployment then loses its first site, replaces it, and grows three years older,
+under load and with a rotating database password. No file is edited after the page's first part."""
+import contextlib
+import hashlib
+import json
+import os
+import pathlib
+import platform
+import re
+import socket
+import subprocess
+import sys
+import threading
+
+import clock
+import page
+from cluster import eventually
+from debian import PACKAGING, USER, Machines
+from manual import sections
+from test_packages import Reader, at_once
+from tools import find_aws_cli
+
+NODES = ["east1", "east2", "east3", "west1", "europe1"]
+PAGE = sections("production.md")
+DAY = 86400
+DATABASE = """echo "listen_addresses = '*'" >>/etc/postgresql/15/main/postgresql.conf
+echo "host app app all scram-sha-256" >>/etc/postgresql/15/main/pg_hba.conf
+systemctl restart postgresql@15-main
+runuser -u postgres -- psql -c "CREATE ROLE app LOGIN PASSWORD 'first'" -c "CREATE DATABASE app OWNER app"
+"""
+PACKAGES = ("--no-install-recommends", "haproxy", "prometheus", "postgresql")
+
+
+class Syslog(threading.Thread):
+    """Keeps what the nodes send."""
+
+    def __init__(self, address):
+        super().__init__(daemon=True)
+        self.server, self.received = socket.create_server((address, 514)), []
+        self.start()
+
+    def read(self, connection):
+        with contextlib.suppress(OSError), connection:
+            self.received.extend(connection.makefile("rb"))
+
+    def run(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.read, args=[self.server.accept()[0]], daemon=True).start()
+
+
+class Site:
+    def __init__(self, machines, reader, folder):
+        self.machines, self.reader, self.folder, self.balancer = machines, reader, folder, machines["lb1"]
+        self.clock, self.counter, self.passwords, self.key = clock.Clock(folder / "clock"), 0, {"first"}, {}
+
+    def variables(self, **more):
+        """Returns the assignments that give a program on a machine the test's clock."""
+        return " ".join(f"{key}={value}" for key, value in {**self.clock.environment(), **more}.items()).replace(str(self.folder), "/mnt")
+
+    def prepare(self, name):
+        """Does what the page assumes, and lets the machine's service take the test's clock."""
+        machine = self.machines[name]
+        with machine.path("etc/hosts").open("a") as hosts:
+            hosts.write(f"{self.balancer.address} secrets.example.com db1\n{self.machines.network.subnet}.254 logs1\n")
+        for unit in ("redoubt", "haproxy"):
+            machine.path(f"etc/systemd/system/{unit}.service.d").mkdir()
+            machine.path(f"etc/systemd/system/{unit}.service.d/clock.conf").write_text(f"[Service]\nEnvironment={self.variables()}\n")
+        if name == "lb1":
+            machine.path(f"home/{USER}/database.sh").write_text(DATABASE)
+            machine.run(f"sudo apt-get install {' '.join(PACKAGES)}; sudo sh -e database.sh")
+        else:
+            machine.install_build(f"/usr/lib/{platform.machine()}-linux-gnu/libpq.so.5")
+            machine.run(f"sudo chmod o+x /root; sudo ln -s {find_aws_cli()} /usr/local/bin/aws")
+
+    def follow(self, heading):
+        text = PAGE[heading].replace("10.0.0.10", self.balancer.address).replace("10.0.0.0", f"{self.machines.network.subnet}.0")
+        return self.reader.follow(text)
+
+    def write_files_of_balancer(self):
+        def listing(text, old, line):
+            return re.sub(rf"(?m)(^{old}.*\n)+", "".join(line.format(name) for name in NODES), text)
+        authority = self.machines["east1"].path("etc/redoubt/ca.crt").read_text()
+        files = {"haproxy/redoubt-ca.crt": authority, "prometheus/alerts.yml": (PACKAGING / "monitoring/alerts.yml").read_text(),
+                 "haproxy/haproxy.cfg": listing((PACKAGING / "balancers/haproxy.cfg").read_text(), "    server ", "    server {0} {0}:7400\n"),
+                 "prometheus/prometheus.yml": listing((PACKAGING / "monitoring/prometheus.yml").read_text(), " {10}- ", "          - {0}:7700\n")}
+        for name, text in files.items():
+            self.balancer.path(f"etc/{name}").write_text(text)
+        (self.folder / "ca.crt").write_text(authority)
+
+    def scraped(self):
+        query = "promtool query instant http://localhost:9090 'count(redoubt_node_ready == 1)'"
+        return f"=> {len(NODES)} @" in self.balancer.attempt(query).stdout
+
+    def configurations(self, names):
+        return [hashlib.sha256(self.machines[name].path("etc/redoubt/redoubt.conf").read_bytes()).digest() for name in names]
+
+    @contextlib.contextmanager
+    def load(self):
+        """No call may fail, and the counter must go on from the value that the last load has left."""
+        program = [sys.executable, "-B", pathlib.Path(__file__).with_name("production_load.py"), self.balancer.address, self.folder / "ca.crt"]
+        env = {"PATH": os.environ["PATH"], "AWS_EC2_METADATA_DISABLED": "true", **self.key, **self.clock.environment()}
+        with subprocess.Popen(program, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=env) as process:
+            assert process.stdout.readline() == f"{self.counter}\n"
+            yield
+            last = process.communicate(timeout=120)[0]
+            assert process.returncode == 0 and int(last) > self.counter, last[-3000:]
+            self.counter = int(last)
+
+    def log_in(self):
+        """Returns the current password if the database accepts it."""
+        variables = self.variables(**self.key, AWS_REGION="us-east-1", AWS_CA_BUNDLE="/etc/redoubt/ca.crt")
+        password = self.machines["west1"].run(f"env {variables} redoubt secret get 'app/db#password' --endpoint https://secrets.example.com")
+        return self.balancer.attempt(f"PGPASSWORD='{password}' psql -h db1 -U app -c 'SELECT 1'").returncode == 0 and password
+
+    def rotate(self, name):
+        self.machines[name].run("timeout 90 sudo redoubt rotation run app/db --wait || ! sudo redoubt rotation history app/db")
+        assert (password := self.log_in()) and password not in self.passwords
+        self.passwords.add(password)
+
+    def status(self):
+        return json.loads(self.machines["west1"].attempt("sudo redoubt status --json").stdout)
+
+    def primary_node(self):
+        primary = json.loads(self.machines["west1"].run("sudo redoubt failover-group show all --json"))["primary"]
+        return {"us-west-2": "west1", "eu-west-1": "europe1"}.get(primary, "east1")
+
+    def wait_until_safe(self):
+        def findings():
+            status = self.status()
+            return [row["what"] for part in ("problems", "losses") for row in status[part]]
+        with contextlib.suppress(AssertionError):
+            return eventually(lambda: findings() == [], 90, 0.5)
+        assert findings() == []
+
+    def days_left(self):
+        status = self.status()
+        return min((node.get("certificate_ends", 0) - status["now_ms"] // 1000) // DAY for region in status["regions"] for node in region["nodes"])
+
+
+def set_up(site):
+    typed = site.follow("Create the regions") + site.follow("Protect them")
+    site.write_files_of_balancer()
+    typed += site.follow("Add the balancer and monitoring")
+    listing = "sudo sh -c '. /etc/redoubt/admin.env; redoubt secret list --endpoint https://secrets.example.com'"
+    eventually(lambda: site.machines["east1"].attempt(listing).returncode == 0, 60, 0.5, "the balancer's first checks")
+    typed += site.follow("Connect an application") + site.follow("Run a drill")
+    assert typed == 15
+    terminal = site.reader.terminals["east1"]
+    site.key = {name: terminal.run(f"echo ${name}") for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
+    for words in ("create-secret --name load --secret-string 0",
+                  "rotate-secret --secret-id app/db --rotation-lambda-arn redoubt-single-user --rotation-rules AutomaticallyAfterDays=1000 "
+                  "--no-rotate-immediately"):
+        site.reader.enter(f"aws --endpoint-url https://secrets.example.com secretsmanager {words}", "east1")
+    site.wait_until_safe()
+    assert site.machines["west1"].run("sudo redoubt status").startswith("The loss of any one site would cost nothing.")
+    eventually(site.scraped, 60, 1, "the first scrapes")
+
+
+def test_the_page_and_three_years(tmp_path):
+    assert sum(len(page.steps(text)) for heading, text in PAGE.items() if heading != "When a site is lost") == 15
+    for name in ("share", "clock"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name).chmod(0o777)
+    tools, faketime = pathlib.Path(find_aws_cli()).parents[1], pathlib.Path(clock.library()).parent
+    shared = {"/var/backups/redoubt": tmp_path / "share", "/mnt/clock": tmp_path / "clock", tools: tools, faketime: faketime}
+    with Machines([*NODES, "lb1", "web1"], None, *PACKAGES, shared=shared) as machines, Reader(machines) as reader:
+        site, syslog = Site(machines, reader, tmp_path), Syslog(f"{machines.network.subnet}.254")
+        at_once(site.prepare, machines)
+        set_up(site)
+        files = site.configurations(NODES[3:])
+        with site.load():
+            site.rotate("east1")
+            for name in NODES[:3]:
+                machines[name].switch_off()
+            eventually(lambda: site.primary_node() != "east1", 60, 0.5, "a failover")
+            site.rotate(site.primary_node())
+            assert machines["web1"].run("sudo redoubt secret get 'app/db#password'") in site.passwords
+            for name in NODES[:3]:
+                machines[name].replace()
+                site.prepare(name)
+                reader.terminals[name] = machines[name].terminal()
+            site.follow("When a site is lost")
+            site.wait_until_safe()
+            site.rotate(site.primary_node())
+        for days in (370, 740, 1110):
+            site.clock.move(days * DAY)
+            with site.load():
+                eventually(lambda: site.days_left() > 700, 90, 1, f"new certificates after {days} days")
+        with site.load():  # the first certificates have expired
+            for name in NODES:
+                machines[name].run("sudo systemctl restart redoubt")
+                eventually(lambda: machines[name].attempt("sudo redoubt health").returncode == 0, 60, 0.2, f"{name} is ready")
+        eventually(site.log_in, 90, 1, "a login after the scheduled rotation")
+        assert site.configurations(NODES[3:]) == files
+        eventually(site.scraped, 60, 1, "all nodes are scraped")
+        assert any(b"CertificateRenewed" in line for line in syslog.received)
+        assert {path.name for path in (tmp_path / "share").iterdir()} >= {"us-east-1", "us-east-2", "us-west-2", "eu-west-1"}
+        syslog.server.close()
