@@ -131,11 +131,11 @@ export function Losses({ status, regions }: { status: Status; regions: readonly 
   if (status.losses === undefined) {
     return null;
   }
-  const losses = mergeFindings(status.losses, regions);
+  const worst = status.losses.find(({ kind }) => kind === "loss_of_secrets" || kind === "loss_of_keys") ?? status.losses[0];
   return (
     <section class="verdict plain" aria-label="Loss of a site">
-      <Folded title={losses.length > 0 ? `If a site were lost now: ${losses[0]?.places[0]}: ${losses[0]?.what}` : "The loss of any one site would cost nothing."}>
-        <Findings findings={losses} areNotices />
+      <Folded title={worst ? `If ${worst.region} were lost now: ${worst.what}` : "The loss of any one site would cost nothing."}>
+        <Findings findings={mergeFindings(status.losses, regions)} areNotices />
       </Folded>
     </section>
   );

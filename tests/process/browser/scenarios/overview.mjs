@@ -61,6 +61,20 @@ test("a user with only ReadStatus sees nodes, links and the primary", async (t) 
   await assertNoDenials(t.regions, user);
 });
 
+test("the cost of losing a site leads to the secrets at risk", async (t) => {
+  const page = await t.signIn();
+  await showInvented(page, [EU, EAST], (status) => {
+    status.losses = [
+      { kind: "loss_of_audit", region: EU, what: "The audit trail would be lost." },
+      { kind: "loss_of_secrets", region: EAST, what: "2 secrets would be lost.", fix: "Run in us-east-1: redoubt protect" },
+    ];
+  });
+  await card(page, "Loss of a site").getByText(`If ${EAST} were lost now: 2 secrets would be lost.`).click();
+  await card(page, "Loss of a site").getByRole("link", { name: "Show secrets" }).click();
+  await page.getByText("In this region only").waitFor();
+  assert.match(page.url(), /state=AtRisk/);
+});
+
 test("findings are merged, stay text, and their commands can be copied", async (t) => {
   const page = await t.signIn({ permissions: ["clipboard-read", "clipboard-write"] });
   await showInvented(page, [EU, EAST, WEST], (status) => {
