@@ -183,6 +183,7 @@ static const struct expected {
     {"POST", "/v1/identities/follow", true, false, false},
     {"POST", "/v1/machines/invite", true, false, false},
     {"POST", "/v1/machines/revoke", true, false, false},
+    {"POST", "/v1/settings/change", true, false, false},
     /* A region that shares the identities learns the URLs at which clients reach the nodes. */
     {"POST", "/v1/endpoints", true, false, false},
     /* The caller must know the link, with which it could sign in anyway. */
@@ -228,6 +229,8 @@ static const struct expected {
     /* A region learns when access keys were used, but only if it shares the identities. */
     {"POST", "/v1/key-uses", true, false, false},
     {"POST", "/v1/key-uses/store", false, true, false},
+    /* The caller must have the key of the old certificate, and gets one with the same identity. */
+    {"POST", "/v1/certificates/renew", true, true, false},
     /* Speaks for any region, so it must not be for another one. */
     {"POST", "/v1/replicate/for", false, true, false},
     {"POST", "/v1/groups/probe/for", false, true, false},
@@ -324,7 +327,7 @@ static void test_the_certificate_of_a_witness(void **state) {
         const struct peer_path *row = &peer_paths[i];
 
         has_witness_certificate = true;
-        expect(row, "eu-north-1", MEMBER, is_among(OF_A_VOTE, row));
+        expect(row, "eu-north-1", MEMBER, is_among(OF_A_VOTE "/v1/certificates/renew ", row));
         expect(row, "eu-west-1", MEMBER, is_among("", row));
         expect(row, "us-east-1", MEMBER, is_among("", row));
         has_witness_certificate = false;
