@@ -45,7 +45,9 @@ static void select_files(struct config *config, enum certificate_kind kind, char
 /* The API may use the certificate that the node shows to other nodes. */
 void renewed_files_select(struct config *config) {
     const bool is_shared = strcmp(config->configured[CERTIFICATE_API].cert,
-                                  config->configured[CERTIFICATE_PEER].cert) == 0;
+                                  config->configured[CERTIFICATE_PEER].cert) == 0 &&
+                           strcmp(config->configured[CERTIFICATE_API].key,
+                                  config->configured[CERTIFICATE_PEER].key) == 0;
 
     select_files(config, CERTIFICATE_PEER, config->peer_cert, config->peer_key);
     select_files(config, is_shared ? CERTIFICATE_PEER : CERTIFICATE_API, config->api_cert,

@@ -148,7 +148,8 @@ def test_each_operation(running, root):
     nobody = make_user(running, "nobody")
     everybody = make_user(running, "operator", "iam:*", *(f"redoubt:{name}" for name in needed))
     follower = running.endpoint(running.followers(EAST)[0])
-    said = {**MEMBERS, "addresses": running.endpoint(WEST).replace("http://", "").replace(str(running.port + 10), str(running.port + 1010))}
+    said = {**MEMBERS, "scope": "all",
+            "addresses": running.endpoint(WEST).replace("http://", "").replace(str(running.port + 10), str(running.port + 1010))}
     for name in sorted(needed, key=lambda name: (name in LAST, name)):
         members = {member: said[member] for member in needed[name]}
         if name == "MoveIdentityHome":  # the later changes of identities are expected in EAST's audit trail

@@ -572,6 +572,7 @@ def test_a_cancelled_deletion_wins_over_a_deposed_primary_that_has_carried_it_ou
         kms(cluster, EAST).create_alias(AliasName="alias/apps", TargetKeyId=key)
         cluster.client(EAST).create_secret(Name="app/keyed", SecretString="value", KmsKeyId="alias/apps")
         kms(cluster, WEST).schedule_key_deletion(KeyId=key, PendingWindowInDays=7)
+        groups.wait_settled(cluster, EAST)  # the group has --acks 1, so the failover could lose the schedule
         isolate(cluster, EAST)
         groups.failover(cluster, WEST)
         kms(cluster, EUROPE).cancel_key_deletion(KeyId=key)
