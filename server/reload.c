@@ -144,6 +144,10 @@ static uint64_t digest_entry(uint64_t digest, const Redoubt__DirectoryEntry *ent
     return key_hash(digest, "", 1);
 }
 
+static uint64_t digest_of(const struct shared_settings *stored) {
+    return digest_entry(digest_entry(0, stored->of_all), stored->of_region);
+}
+
 static bool has_work(const struct parts *parts) {
     for (size_t i = 0; i < settings_len; i++) {
         if (setting_compare(&settings_table[i], parts->config, parts->wanted) == SETTING_TAKEN) {
@@ -167,7 +171,7 @@ void reload_follow(struct parts *parts, bool reads_files) {
     AUTO(shared_settings_fini) struct shared_settings stored = {.of_all = NULL};
     const uint64_t now_ms = world_mono_ms(world_system());
     const bool is_read = read_stored(parts, &stored);
-    const uint64_t digest = digest_entry(digest_entry(0, stored.of_all), stored.of_region);
+    const uint64_t digest = digest_of(&stored);
     const bool is_new = is_read && digest != parts->following.digest;
     const bool has_tried = renewal_collect(&parts->renewal);
 
@@ -279,7 +283,9 @@ void reload_configuration(struct parts *parts) {
     struct findings findings = {.show_cb = log_finding};
     struct config *wanted = read_again(parts->config->path, &findings);
 
-    if (wanted != NULL && read_stored(parts, &stored)) {
+    const bool is_read = wanted != NULL && read_stored(parts, &stored);
+
+    if (is_read) {
         stored_settings_merge(wanted, &stored);
     }
     if (wanted != NULL) {
@@ -294,6 +300,7 @@ void reload_configuration(struct parts *parts) {
     }
     config_free(parts->wanted);
     parts->wanted = wanted;
+    parts->following.digest = is_read ? digest_of(&stored) : 0;
     take(parts, &stored);
 }
 

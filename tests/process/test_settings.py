@@ -88,6 +88,17 @@ def test_the_file_wins_over_the_region_and_the_region_over_all(cluster):
     assert len(groups.command(cluster, WEST, "config", "list")["settings"]) == 2
 
 
+def test_a_value_that_only_a_reload_has_seen_goes_away_again(cluster):
+    """The value comes and goes between two of the node's regular looks at the stored settings."""
+    leader = cluster.wait_leader(EAST)
+    for _ in range(5):
+        store(cluster, "api.consistency=stale", node=leader)
+        reload(cluster, leader)
+        eventually(lambda: is_stale(cluster, leader))
+        groups.command(cluster, leader, "config", "unset", "api.consistency")
+        eventually(lambda: not is_stale(cluster, leader))
+
+
 def test_a_node_that_differs_is_reported(cluster):
     odd = cluster.nodes_of(EAST)[2]
     reload(cluster, odd, api={"forward": "false"})
