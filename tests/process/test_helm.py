@@ -190,7 +190,8 @@ def test_all_values_at_once(site):
     assert {name for kind, name in objects if kind == "Secret"} == {"redoubt-credentials", f"{EAST}-root-key"}
     assert {name: item["spec"]["maxUnavailable"] for (kind, name), item in objects.items() if kind == "PodDisruptionBudget"} == {EAST: 2}
     config = objects["ConfigMap", EAST]["data"][f"{EAST}-4.conf"]
-    for line in ("cache_mib = 1000000", 'log_level = "warn"', "sync = true", """http = 'https://example.org/?a="b" ; c # {{ d }}'""",
+    for line in ("cache_mib = 1000000", 'log_level = "warn"', "sync = true", "renew = false",
+                 """http = 'https://example.org/?a="b" ; c # {{ d }}'""",
                  'ap-south-1 = "a.example.org:7500,[2001:db8::1]:7500"', 'home = "ap-south-1"'):
         assert f"\n{line}\n" in config
     assert objects["ServiceAccount", WEST]["metadata"]["annotations"] == EVERYTHING["serviceAccountAnnotations"]

@@ -33,7 +33,7 @@
       "api" $api
       "identity" (dict "home" ($values.identityHome | default (first $values.regions).name))
       "keys" (dict "root_key" "/run/redoubt/root.key")
-      "peer" (dict "listen" (printf "%s:7500" $any) "address" (printf "%s:7500" $host)
+      "peer" (dict "renew" false "listen" (printf "%s:7500" $any) "address" (printf "%s:7500" $host)
                    "ca" (printf "%s/ca.crt" $own) "cert" (printf "%s/tls.crt" $own) "key" (printf "%s/tls.key" $own))
       "raft" (dict "listen" (printf "%s:7600" $any) "address" (printf "%s:7600" $host) "join_by_certificate" true)
       "metrics" (dict "listen" (printf "%s:7700" $any) "allow_plain" true)
