@@ -1,5 +1,5 @@
-/* Says what the loss of each region would cost now. A region without findings could be lost without
- * any harm, so a region that could not be checked gets a finding too. */
+/* Says what the loss of each region would cost now. If there is no finding, `redoubt status` says
+ * that the loss would cost nothing. Whatever could not be checked must therefore be a finding. */
 #include "api/status/overview_judge.h"
 #include "base/print.h"
 
@@ -23,10 +23,17 @@ static void advise_protection(struct judge *judge) {
     ADVISE(judge, "redoubt protect");
 }
 
+static bool has_working_backups(const struct overview_region *region) {
+    const struct backup_brief *backup = &region->backup;
+
+    return region->checks.has_backup_target && region->checks.is_backup_known &&
+           backup->newest_ms != 0 && !backup->is_failing && !backup->is_unrepaired;
+}
+
 static void judge_data(struct judge *judge) {
     const struct overview_risks *risks = &judge->region->checks.risks;
-    const char *fate = judge->region->checks.has_backup_target ? "would be left only in the backups"
-                                                               : "would be lost";
+    const char *fate =
+        has_working_backups(judge->region) ? "would be left only in the backups" : "would be lost";
     char many[COUNT_TEXT];
 
     if (risks->secrets > 0) {
@@ -52,15 +59,15 @@ static bool has_complete_member(const struct group_summary *group) {
     for (size_t i = 0; i < group->n_members; i++) {
         const struct group_member_summary *member = &group->members[i];
 
-        if (!member->is_witness && !member->is_joining && member->refusal[0] == '\0' &&
-            member->failed == 0) {
+        if (!member->is_witness && !member->is_joining && !member->is_silent &&
+            member->refusal[0] == '\0' && member->failed == 0) {
             return true;
         }
     }
     return false;
 }
 
-/* A group that has chosen automatic failover lacks only members that work. */
+/* If automatic failover is on already, the cause is a member that does not work. */
 static void advise_group(struct judge *judge, const struct group_summary *group) {
     if (group->is_automatic) {
         ADVISE(judge, "To see which member is missing: redoubt failover-group show %s",
@@ -108,22 +115,33 @@ static void judge_home(struct judge *judge) {
     }
 }
 
-static void judge_copies(struct judge *judge) {
-    const struct overview_region *region = judge->region;
-    bool lacks_audit_copy = false;
-
-    for (size_t i = 0; i < region->n_nodes; i++) {
-        const struct settings_report *settings = &region->nodes[i].checks.settings;
-
-        lacks_audit_copy |= settings->is_there && !settings->has_audit_copy;
-    }
-    if (!region->checks.has_backup_target) {
+static void judge_backups(struct judge *judge) {
+    if (!judge->region->checks.has_backup_target) {
         REPORT(judge, PROBLEM_LOSS_WITHOUT_BACKUP, "There would be no backup to restore.");
         ADVISE(judge, "Name a place outside the site: redoubt config set backup.target=PLACE");
+    } else if (!has_working_backups(judge->region)) {
+        REPORT(judge, PROBLEM_LOSS_WITHOUT_BACKUP, "No backup is known to have the latest writes.");
+        ADVISE(judge, "To see why: redoubt backup status");
     }
-    if (lacks_audit_copy) {
+}
+
+static void judge_audit_copies(struct judge *judge) {
+    bool lacks_copy = false, is_failing = false, is_unknown = false;
+
+    for (size_t i = 0; i < judge->region->n_nodes; i++) {
+        const struct overview_node_checks *checks = &judge->region->nodes[i].checks;
+
+        is_unknown |= !checks->settings.is_there;
+        lacks_copy |= checks->settings.is_there && !checks->settings.has_audit_copy;
+        is_failing |=
+            checks->failing_sinks[0] != '\0' && strcmp(checks->failing_sinks, "file") != 0;
+    }
+    if (lacks_copy) {
         REPORT(judge, PROBLEM_LOSS_OF_AUDIT, "The audit trail would be lost.");
         ADVISE(judge, "Send it to another site: redoubt config set audit.syslog=tcp:HOST:514");
+    } else if (is_failing || is_unknown) {
+        REPORT(judge, PROBLEM_LOSS_OF_AUDIT, "A part of the audit trail could be lost, because %s.",
+               is_failing ? "a sink fails" : "a node has not reported its sinks");
     }
 }
 
@@ -149,6 +167,7 @@ void judge_losses(struct judge *judge) {
     }
     if (!region->is_witness) {
         judge_home(judge);
-        judge_copies(judge);
+        judge_backups(judge);
+        judge_audit_copies(judge);
     }
 }

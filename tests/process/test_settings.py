@@ -209,6 +209,20 @@ def test_a_region_that_is_cut_off_keeps_its_settings_through_a_restart(cluster):
     eventually(lambda: not is_stale(cluster, node))
 
 
+def test_a_restored_region_has_its_settings_and_goes_on_with_its_backups():
+    with Cluster([EAST]) as cluster:
+        target = cluster.folder / "backups"
+        store(cluster.start(), f"backup.target={target}", "api.consistency=stale")
+        applied(cluster, "backup.target", str(target))
+        cluster.client(EAST).create_secret(Name="kept", SecretString="value")
+        backups.wait_safe(cluster, EAST)
+        backups.burn(cluster, EAST)
+        backups.backup(cluster, EAST, "restore", "--from", target)
+        applied(cluster.start(), "backup.target", str(target))
+        assert is_stale(cluster, EAST) and cluster.client(EAST).get_secret_value(SecretId="kept")["SecretString"] == "value"
+        backups.wait_safe(cluster, EAST)
+
+
 def test_metrics_and_rotation_networks_change_without_a_restart():
     with Cluster([EAST]) as cluster:
         edit(cluster.config(EAST), metrics={"listen": None}, rotation={"private_networks": None, "retry": 1})

@@ -663,6 +663,8 @@ static const char *losses_found(void) {
 
 #define LOSES(kinds, ...)                                                                          \
     be_healthy();                                                                                  \
+    region.nodes[0].checks.settings = west.nodes[0].checks.settings =                              \
+        (struct settings_report){.is_there = true, .has_audit_copy = true};                        \
     west.checks.copies_identities = true;                                                          \
     __VA_ARGS__;                                                                                   \
     assert_string_equal(losses_found(), kinds)
@@ -678,6 +680,13 @@ static void test_what_the_loss_of_a_region_costs(void **state) {
     LOSES("loss_of_writes:u loss_unknown:e", add_majority_group(3), lose(&west));
     LOSES("loss_unknown:e", add_majority_group(3), west.checks.risks.is_there = false);
     LOSES("loss_unknown:e", add_majority_group(3), west.checks.counted_ms = 0);
+    LOSES("loss_of_group:u loss_of_home:u", add_group(), own_group.members[0].is_silent = true);
+    LOSES("loss_without_backup:e", add_majority_group(3), west.backup.is_failing = true);
+    LOSES("loss_without_backup:e", add_majority_group(3), west.backup.newest_ms = 0);
+    LOSES("loss_without_backup:e", add_majority_group(3), west.checks.is_backup_known = false);
+    LOSES("loss_of_audit:e", add_majority_group(3),
+          SAY(west.nodes[0].checks.failing_sinks, "http"));
+    LOSES("loss_of_audit:e", add_majority_group(3), west.nodes[0].checks.settings.is_there = false);
     LOSES("loss_without_backup:u loss_of_audit:u", add_majority_group(3), add_followers(),
           region.checks.has_backup_target = false);
 }
