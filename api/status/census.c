@@ -55,8 +55,13 @@ struct question {
     uint64_t known;   /* duplicate primaries that the previous scan found */
 };
 
+struct round;
+/* Counts one page of secrets or keys. `after` is NULL for the first page. */
+typedef enum errc walk_fn(struct round *round, const struct name_place *after);
+
 struct round {
     struct job *job;
+    walk_fn *walk;
     struct census *census;
     struct census_result result;
     struct question questions[LIMIT_PEERS]; /* in the order of result.peers */
@@ -302,6 +307,25 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
     return ++round->n_in_turn < PRIMARIES_TURN && round->code == OK;
 }
 
+static bool count_key(void *arg, const char *account, const Redoubt__Key *key) {
+    struct round *round = arg;
+
+    round->result.keys_at_risk += key_is_at_risk(round->groups, key);
+    (void)snprintf(round->last.account, sizeof(round->last.account), "%s", account);
+    (void)snprintf(round->last.name, sizeof(round->last.name), "%s", key->id);
+    return ++round->n_in_turn < PRIMARIES_TURN;
+}
+
+static enum errc walk_secrets(struct round *round, const struct name_place *after) {
+    return view_each_name(round->view, after, count_secret, round);
+}
+
+static enum errc walk_keys(struct round *round, const struct name_place *after) {
+    return after != NULL
+               ? view_each_key_behind(round->view, after->account, after->name, count_key, round)
+               : view_each_key(round->view, NULL, "", count_key, round);
+}
+
 static enum errc scan_page(void *arg, struct view *view, bool *ret_has_more) {
     struct round *round = arg;
     const struct name_place after = round->last;
@@ -313,38 +337,17 @@ static enum errc scan_page(void *arg, struct view *view, bool *ret_has_more) {
     round->groups = groups;
     round->n_in_turn = 0;
     if (code == OK) {
-        code = view_each_name(view, after.account[0] != '\0' ? &after : NULL, count_secret, round);
+        code = round->walk(round, after.account[0] != '\0' ? &after : NULL);
     }
     *ret_has_more = round->n_in_turn == PRIMARIES_TURN;
     code = code == OK ? round->code : code;
     return code == OK && round->fingerprints.failed ? ERR_NO_MEMORY : code;
 }
 
-static bool count_key(void *arg, const char *account, const Redoubt__Key *key) {
-    struct round *round = arg;
-
-    round->result.keys_at_risk += key_is_at_risk(round->groups, key);
-    (void)snprintf(round->last.account, sizeof(round->last.account), "%s", account);
-    (void)snprintf(round->last.name, sizeof(round->last.name), "%s", key->id);
-    return ++round->n_in_turn < PRIMARIES_TURN;
-}
-
-static enum errc scan_keys(void *arg, struct view *view, bool *ret_has_more) {
-    struct round *round = arg;
-    const struct name_place after = round->last;
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
-    enum errc code = view_groups(view, &groups);
-
-    view_spare_cache(view);
-    round->groups = groups;
-    round->n_in_turn = 0;
-    if (code == OK) {
-        code = after.account[0] != '\0'
-                   ? view_each_key_behind(view, after.account, after.name, count_key, round)
-                   : view_each_key(view, NULL, "", count_key, round);
-    }
-    *ret_has_more = round->n_in_turn == PRIMARIES_TURN;
-    return code;
+static enum errc scan_all(struct round *round, walk_fn *walk) {
+    round->walk = walk;
+    round->last.account[0] = '\0';
+    return job_scan(round->job, 0, scan_page, round);
 }
 
 /* --- the results --- */
@@ -501,9 +504,8 @@ static enum errc run_round(struct round *round) {
     if (service->regions != NULL) {
         peer_regions_each(service->regions, add_peer, &round->result);
     }
-    code = code == OK ? job_scan(round->job, 0, scan_page, round) : code;
-    round->last.account[0] = '\0';
-    code = code == OK ? job_scan(round->job, 0, scan_keys, round) : code;
+    code = code == OK ? scan_all(round, walk_secrets) : code;
+    code = code == OK ? scan_all(round, walk_keys) : code;
     code = code == OK ? group_conflicts_count(service->engine, &round->result.conflicts) : code;
     round->cost_ms = now_ms(census) - began_ms;
     if (code != OK) {

@@ -21,7 +21,9 @@ struct tls_facts {
 MUSTCHECK enum errc tls_facts_read(const struct tls_files *files, struct tls_facts *ret,
                                    struct err *err);
 
-/* All members end with a NUL. The holder keeps `key`, and sends the others. */
+/* A node sends its old certificate, a signing request for the new key, and `proof`, which is the
+ * old key's signature of that request. The new `key` stays on the node. All are NUL-terminated
+ * texts. */
 struct tls_renewal {
     struct buf certificate, request, proof, key;
 };

@@ -96,7 +96,7 @@ static enum errc apply_parts(struct cli *cli, json_t *document, bool is_dry, jso
     return code;
 }
 
-/* Appends to `changes`, also those that have preceded a failure. */
+/* Appends the changes to `changes`. After a failure, it appends those that were committed. */
 static enum errc apply_identities(struct cli *cli, json_t *document, bool is_dry, json_t *changes,
                                   struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
@@ -114,7 +114,8 @@ static enum errc apply_identities(struct cli *cli, json_t *document, bool is_dry
     return code;
 }
 
-/* The other sections are checked before the identities change. */
+/* A dry run of the settings and the groups comes first, so that a mistake in them changes nothing.
+ */
 static enum errc apply_all(struct cli *cli, json_t *document, json_t *changes, struct err *err) {
     AUTO(json_text_release) json_t *sections = NULL;
     AUTO(json_text_release) json_t *planned = json_array();

@@ -2,9 +2,9 @@
  * strongest options that the deployment allows (docs/production.md). */
 #include "api/admin/groups/group_checks.h"
 #include "base/print.h"
-#include "net/cloud_address.h"
 #include "server/cli/default_account.h"
 #include "server/cli/group_plan.h"
+#include "server/cli/region_cli.h"
 #include "storage/groups/groups.h"
 
 #include <string.h>
@@ -79,10 +79,9 @@ static enum errc choose_members(struct cli *cli, struct protection *self, struct
 
     group_plan_add_word(regions, cli->server.region);
     json_array_foreach(member_get(peers, "regions"), i, row) {
-        const char *name = member_text(row, "name"), *addresses = member_text(row, "addresses");
+        const char *name = member_text(row, "name");
 
-        if (member_bool(row, "removed") || member_bool(row, "isolated") || addresses[0] == '\0' ||
-            cloud_address_is(addresses) || is_left_out(cli, name)) {
+        if (!region_row_is_trusted(row) || is_left_out(cli, name)) {
             continue;
         }
         if (!member_bool(row, "witness") || texts_have(had, name)) {
@@ -241,8 +240,8 @@ static void plan_growth(const struct cli *cli, const struct protection *self) {
     }
 }
 
-/* A secret can join only if its key does, so a new group begins with a prefix that no secret is
- * likely to have if one command cannot add all keys. */
+/* A secret can join a group only together with its key, or after it. If one command cannot add all
+ * keys, the group begins with an unused prefix, and is widened when it has the keys. */
 static void plan_creation(const struct protection *self) {
     AUTO(json_text_release) json_t *first = members_copy(self->wanted);
     const bool has_many_keys = json_array_size(self->keys) > LIMIT_GROUP_NEW_KEYS;

@@ -167,6 +167,13 @@ static void print_reverse_command(struct cli *cli) {
           config->is_witness ? " --witness" : "");
 }
 
+bool region_row_is_trusted(const json_t *row) {
+    const char *addresses = member_text(row, "addresses");
+
+    return !member_bool(row, "removed") && !member_bool(row, "isolated") && addresses[0] != '\0' &&
+           !cloud_address_is(addresses);
+}
+
 enum errc region_check_isolation(struct server *server, struct err *err) {
     AUTO(json_text_release) json_t *status = NULL;
     const enum errc code = server_call(server, "ReadNode", NULL, &status, err);

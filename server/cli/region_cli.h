@@ -8,4 +8,7 @@
  * check this, because a leader that runs an older release would silently ignore --isolated. */
 MUSTCHECK enum errc region_check_isolation(struct server *server, struct err *err);
 
+/* Returns true if a row of ListRegions is a current peer that is neither isolated nor AWS. */
+bool region_row_is_trusted(const json_t *row);
+
 #endif

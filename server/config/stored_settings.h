@@ -20,7 +20,7 @@ void stored_settings_load(struct config *config);
 /* Writes the cache if its content would change. */
 MUSTCHECK enum errc stored_settings_save(const struct config *config, struct err *err);
 
-/* With a NULL `value`, this function checks only the name. */
+/* Checks that the setting exists and can be stored, and that `value` is valid unless it is NULL. */
 setting_check_fn stored_setting_check;
 
 #endif

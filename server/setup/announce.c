@@ -2,23 +2,14 @@
 
 #include "base/print.h"
 #include "crypto/tls/tls.h"
-#include "net/cloud_address.h"
 #include "net/peer_regions.h"
+#include "server/cli/region_cli.h"
 #include "server/command/members.h"
 #include "server/node/join.h"
 
 #include <string.h>
 
 enum { CALL_MS = 10 * 1000 };
-
-/* Peers that were added with --isolated are skipped, because the new region would not know that
- * they are isolated and would trust them like any other peer. */
-bool announce_is_for(const json_t *peer) {
-    const char *addresses = member_text(peer, "addresses");
-
-    return !member_bool(peer, "removed") && !member_bool(peer, "isolated") &&
-           addresses[0] != '\0' && !cloud_address_is(addresses);
-}
 
 /* Announces the new region to `peer`, trying its nodes in turn. The request is idempotent. */
 static enum errc introduce(const struct config *config, const json_t *peer, const json_t *request,
@@ -64,7 +55,9 @@ void announce_to_peers(const struct config *config, const json_t *peers, const j
         /* A witness is not told about isolated regions or other witnesses: it never calls them. */
         const bool is_needed = !member_bool(peer, "witness") || option[0] == '\0';
 
-        if (is_needed && announce_is_for(peer) && introduce(config, peer, request, &why) != OK) {
+        /* The new region would trust an isolated peer like any other, so that peer is skipped. */
+        if (is_needed && region_row_is_trusted(peer) &&
+            introduce(config, peer, request, &why) != OK) {
             print(stderr,
                   "redoubt: could not announce %s to %s: %s\n"
                   "When both regions are up, run this on a node of %s:\n"

@@ -5,12 +5,9 @@
 #include "model/json_text.h"
 #include "server/config/config.h"
 
-/* Whether a peer, given as a row of ListRegions, should also become a peer of the new region. */
-bool announce_is_for(const json_t *peer);
-
 /* Sends `request`, the AddRegion request for the new region, to each of `peers` that
- * announce_is_for selects. The calls authenticate with this node's certificate. If a peer does not
- * accept the request, prints the command that adds the new region by hand. */
+ * region_row_is_trusted selects. The calls authenticate with this node's certificate. If a peer
+ * does not accept the request, prints the command that adds the new region by hand. */
 void announce_to_peers(const struct config *config, const json_t *peers, const json_t *request,
                        const char *ca_sha256);
 

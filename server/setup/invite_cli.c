@@ -225,7 +225,7 @@ static void add_known_peer(const struct invite *invite, const struct guest *gues
     buf_init(&addresses, LIMIT_INVITATION);
     buf_printf(&addresses, "%s%s", is_witness ? WITNESS_PREFIX : "", member_text(row, "addresses"));
     setup->entries.failed = setup->entries.failed || addresses.failed;
-    if (announce_is_for(row) && !(is_witness && (guest->is_witness || invite->is_isolated))) {
+    if (region_row_is_trusted(row) && !(is_witness && (guest->is_witness || invite->is_isolated))) {
         add_peer(setup, member_text(row, "name"), (const char *)addresses.data, addresses.len);
     }
 }
@@ -283,7 +283,7 @@ static enum errc add_for_region(const struct invite *invite, const struct guest 
     if (!is_trusted) {
         return OK;
     }
-    /* The new region's server gets the key only if this one has it. */
+    /* If this server has no [peer] ca_key, only root may read the key in the new region too. */
     if (invite->config->peer_ca_key[0] == '\0') {
         return setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err);
     }

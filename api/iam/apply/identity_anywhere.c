@@ -141,7 +141,8 @@ static enum errc put_mappings(struct identity_steps *steps, const char *id, json
     return code;
 }
 
-/* The operation that creates a resource also replaces one, because no update removes a member. */
+/* Creates or replaces a resource. Both use the Create operation, because the Update operations
+ * cannot remove a member such as the session policy. */
 static enum errc put(struct identity_steps *steps, const struct list *list, const char *id,
                      json_t *whole) {
     static const char *const names[][2] = {

@@ -71,7 +71,8 @@ bool identity_is_document(const json_t *document, const char *text);
 /* An operation of IAM. `request` is taken; NULL: there was no memory for it. */
 MUSTCHECK enum errc identity_do(struct identity_steps *steps, const char *operation,
                                 json_t *request);
-/* These two functions are the halves of identity_do, for an operation of any service. */
+/* identity_decode parses a JSON request into `in`. identity_prepare runs the operation as the
+ * account's root, and adds its change to the pending ones. Both work for any service. */
 MUSTCHECK enum errc identity_decode(struct identity_steps *steps, const struct op *op,
                                     const char *request, struct arena *arena, void *in);
 MUSTCHECK enum errc identity_prepare(struct identity_steps *steps, const struct op *op,
