@@ -152,14 +152,16 @@ def test_audit_sinks_begin_without_a_restart(cluster):
         syslog.bind(("127.0.0.1", 0))
         syslog.settimeout(30)
         collector.settimeout(30)
-        url = f"http://127.0.0.1:{collector.getsockname()[1]}/audit"
-        store(cluster, f"audit.syslog=udp:127.0.0.1:{syslog.getsockname()[1]}", f"audit.http={url}")
-        applied(cluster, "audit.http", url)
+        url, address = f"http://127.0.0.1:{collector.getsockname()[1]}/audit", f"udp:127.0.0.1:{syslog.getsockname()[1]}"
+        store(cluster, f"audit.syslog={address}")
+        applied(cluster, "audit.syslog", address)
         cluster.client(EAST, retries=3).put_secret_value(SecretId="there", SecretString="recorded")
         eventually(lambda: b"PutSecretValue" in syslog.recv(65536))
+        eventually(lambda: not any(kind == "loss_of_audit" for kind, _ in findings(cluster, "losses")), every=0.2)
+        store(cluster, f"audit.http={url}")  # this collector never answers
         with collector.accept()[0] as connection:
             assert connection.recv(100).startswith(b"POST /audit ")
-        assert not any(kind == "loss_of_audit" for kind, _ in findings(cluster, "losses"))
+        eventually(lambda: any(kind == "loss_of_audit" for kind, _ in findings(cluster, "losses")), every=0.2)
 
 
 def test_balancers_are_trusted_without_a_restart(cluster):
