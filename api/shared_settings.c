@@ -40,7 +40,35 @@ const char *shared_settings_find(const struct shared_settings *settings, const c
     return value != NULL ? value : settings_entry_find(settings->of_all, name);
 }
 
+bool setting_is_for_witness(const char *name) {
+    return strncmp(name, "metrics.", strlen("metrics.")) == 0 ||
+           strncmp(name, "node.log_", strlen("node.log_")) == 0;
+}
+
+static void narrow_entry(Redoubt__DirectoryEntry *entry) {
+    size_t n = 0;
+
+    for (size_t i = 0; entry != NULL && i < entry->settings->n_values; i++) {
+        Redoubt__Tag *pair = entry->settings->values[i];
+
+        if (setting_is_for_witness(pair->key)) {
+            entry->settings->values[n++] = pair;
+        } else {
+            protobuf_c_message_free_unpacked(&pair->base, NULL);
+        }
+    }
+    if (entry != NULL) {
+        entry->settings->n_values = n;
+    }
+}
+
+void shared_settings_narrow(struct shared_settings *settings) {
+    narrow_entry(settings->of_all);
+    narrow_entry(settings->of_region);
+}
+
 void settings_board_init(struct settings_board *board) {
+    board->has_received = false;
     board->report = (struct settings_report){.is_there = false};
     CHECK(pthread_mutex_init(&board->lock, NULL) == 0);
 }
@@ -63,4 +91,43 @@ void settings_board_read(struct settings_board *board, struct settings_report *r
     CHECK(pthread_mutex_lock(&board->lock) == 0);
     *ret = board->report;
     CHECK(pthread_mutex_unlock(&board->lock) == 0);
+}
+
+void settings_board_receive(struct settings_board *board, const uint8_t *data, size_t len) {
+    CHECK(pthread_mutex_lock(&board->lock) == 0);
+    board->has_received = len <= sizeof(board->received);
+    board->received_len = board->has_received ? len : 0;
+    if (board->received_len > 0) {
+        memcpy(board->received, data, len);
+    }
+    CHECK(pthread_mutex_unlock(&board->lock) == 0);
+}
+
+static bool is_complete(const Redoubt__DirectoryEntry *entry) {
+    bool is = entry == NULL || entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_SETTINGS;
+
+    for (size_t i = 0; is && entry != NULL && i < entry->settings->n_values; i++) {
+        is = entry->settings->values[i]->key != NULL && entry->settings->values[i]->value != NULL;
+    }
+    return is;
+}
+
+bool settings_board_read_received(struct settings_board *board, struct shared_settings *ret) {
+    CHECK(pthread_mutex_lock(&board->lock) == 0);
+    Redoubt__WitnessSettings *message =
+        board->has_received
+            ? redoubt__witness_settings__unpack(NULL, board->received_len, board->received)
+            : NULL;
+
+    CHECK(pthread_mutex_unlock(&board->lock) == 0);
+    const bool is_valid =
+        message != NULL && is_complete(message->of_all) && is_complete(message->of_region);
+
+    if (is_valid) {
+        *ret = (struct shared_settings){message->of_all, message->of_region};
+        message->of_all = message->of_region = NULL;
+        shared_settings_narrow(ret);
+    }
+    redoubt__witness_settings__free_unpacked(message, NULL);
+    return is_valid;
 }

@@ -24,6 +24,12 @@ const char *settings_entry_find(const Redoubt__DirectoryEntry *entry, const char
 /* Returns the region's value if it has one, or else the value for all regions, or else NULL. */
 const char *shared_settings_find(const struct shared_settings *settings, const char *name);
 
+/* A witness follows only the settings for metrics and the log. The others name the deployment's
+ * networks and destinations, which it need not know. */
+bool setting_is_for_witness(const char *name);
+/* Removes all other values. */
+void shared_settings_narrow(struct shared_settings *settings);
+
 /* Checks the new value of one setting. `settings` has all values after the change. */
 typedef enum errc setting_check_fn(const struct shared_settings *settings, const char *name,
                                    const char *value, struct err *err);
@@ -40,10 +46,16 @@ struct settings_report {
     bool is_renewal_failing;
 };
 
-/* The main thread publishes the report, and requests read it. */
+enum { WITNESS_SETTINGS_MAX = 16 * 1024 };
+
+/* The main thread publishes the report, and requests read it. In a witness, a job also leaves the
+ * stored settings for the main thread. */
 struct settings_board {
     pthread_mutex_t lock;
     struct settings_report report;
+    bool has_received;
+    size_t received_len;
+    uint8_t received[WITNESS_SETTINGS_MAX]; /* an encoded WitnessSettings */
 };
 
 void settings_board_init(struct settings_board *board);
@@ -51,5 +63,10 @@ void settings_board_fini(struct settings_board *board);
 void settings_board_publish(struct settings_board *board, const struct settings_report *report);
 /* Accepts NULL, and then reports nothing. */
 void settings_board_read(struct settings_board *board, struct settings_report *ret);
+
+void settings_board_receive(struct settings_board *board, const uint8_t *data, size_t len);
+/* Returns false if no valid settings have been received. *ret must be zeroed. */
+MUSTCHECK bool settings_board_read_received(struct settings_board *board,
+                                            struct shared_settings *ret);
 
 #endif

@@ -8,6 +8,7 @@
 #include "jobs/key_copy_sender.h"
 #include "jobs/key_syncer.h"
 #include "jobs/key_use_recorder.h"
+#include "jobs/witness_settings.h"
 #include "replication/backlog.h"
 #include "replication/watermarks.h"
 #include "server/subsystems.h"
@@ -59,6 +60,8 @@ void jobs_start(struct parts *parts) {
         [JOB_ROTATIONS] = {runner_job, parts->runner},
         [JOB_SAMPLES] = {census_samples_job, parts->telemetry.census},
         [JOB_WATERMARKS] = {watermarks_job, service->board},
+        [JOB_WITNESS_SETTINGS] = {service->is_witness ? witness_settings_job : NULL,
+                                  service->settings},
     };
 
     *options = options_of(parts);

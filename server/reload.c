@@ -124,7 +124,10 @@ static void converge(struct parts *parts, struct counts *counts) {
 /* --- the stored settings --- */
 
 /* A node keeps the settings from its cache until it has the directory. */
-static bool read_stored(const struct parts *parts, struct shared_settings *ret) {
+static bool read_stored(struct parts *parts, struct shared_settings *ret) {
+    if (parts->service.is_witness) {
+        return settings_board_read_received(&parts->settings_board, ret);
+    }
     struct view *view =
         atomic_load(&parts->service.awaits_identities) ? NULL : view_new(parts->service.engine);
     const bool is_read =
@@ -192,7 +195,7 @@ void reload_follow(struct parts *parts, bool reads_files) {
         (reads_files && certificates_check(&parts->certificates))) {
         reload_certificates(parts);
     }
-    if (is_read) {
+    if (is_read || parts->service.is_witness) {
         renewal_look(&parts->renewal, &parts->service, parts->config);
     }
     settings_report_publish(parts, &stored);

@@ -3,6 +3,7 @@
 #include "api/iam/iam_directory.h"
 #include "api/shared_settings.h"
 #include "base/log.h"
+#include "crypto/tls/tls.h"
 #include "model/json_guard.h"
 #include "model/json_text.h"
 #include "model/secret_id.h"
@@ -79,6 +80,7 @@ struct revision {
     Redoubt__DirectoryEntry entry;
     Redoubt__Settings settings;
     Redoubt__Tag pairs[VALUES_MAX], *values[VALUES_MAX];
+    char authority[65];
 };
 
 static void note_change(struct task *task, const char *name, const char *former,
@@ -156,6 +158,11 @@ static enum errc revise(struct task *task, const Redoubt__DirectoryEntry *former
     return code;
 }
 
+static bool is_witness(const struct task *task, const char *scope) {
+    return task->service->regions != NULL &&
+           peer_regions_have_witness(task->service->regions, scope);
+}
+
 static enum errc check_values(struct task *task, Redoubt__DirectoryEntry *next) {
     const struct shape_list *changes = &((struct out *)task->out)->changes;
     const struct part *rows = changes->items;
@@ -167,7 +174,12 @@ static enum errc check_values(struct task *task, Redoubt__DirectoryEntry *next) 
         code = iam_read(task->context, NULL, DIRECTORY_SETTINGS, SETTINGS_OF_ALL, &after.of_all);
     }
     for (size_t i = 0; code == OK && i < changes->n; i++) {
-        if (rows[i].value != NULL) {
+        if (rows[i].value != NULL && is_witness(task, rows[i].scope) &&
+            !setting_is_for_witness(rows[i].name)) {
+            code = err_set(task->err, ERR_INVALID_PARAMETER,
+                           "%s is a witness, and follows only the settings of metrics and the log.",
+                           rows[i].scope);
+        } else if (rows[i].value != NULL) {
             code = task->service->check_setting(&after, rows[i].name, rows[i].value, task->err);
         }
     }
@@ -184,10 +196,10 @@ static enum errc check_new_scope(struct task *task, const char *scope) {
     const enum errc code = each_scope(task, count_entry, &n);
 
     if (strcmp(scope, SETTINGS_OF_ALL) != 0 && strcmp(scope, task->service->region) != 0 &&
-        !service_shares_identities(task->service, scope)) {
+        !service_shares_identities(task->service, scope) && !is_witness(task, scope)) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
-                       "%s is not a region that shares its identities with %s. A witness or an "
-                       "isolated region does not follow these settings.",
+                       "%s is not a region that shares its identities with %s. An isolated region "
+                       "does not follow these settings.",
                        scope, task->service->region);
     }
     return code == OK && n >= SCOPES_MAX
@@ -255,6 +267,10 @@ static enum errc change_settings(struct task *task) {
     next->entry.settings = &next->settings;
     next->settings.scope = op_lend(in->scope);
     next->settings.values = next->values;
+    if (task->service->peer_ca != NULL &&
+        tls_fingerprint(task->service->peer_ca, next->authority, NULL) == OK) {
+        next->settings.authority = next->authority;
+    }
     enum errc code = iam_read(task->context, change, DIRECTORY_SETTINGS, in->scope, &former);
 
     if (code == OK && former != NULL && former->settings->n_values > VALUES_MAX) {

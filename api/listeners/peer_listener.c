@@ -12,6 +12,7 @@
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
+#include "api/peer/settings_endpoint.h"
 #include "api/peer/snapshot_endpoint.h"
 #include "api/peer/touch_endpoint.h"
 #include "api/peer_status.h"
@@ -130,6 +131,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/machines/invite", PEER_TRUSTED, .op = &op_admin_invite_machine},
     {"POST", "/v1/machines/revoke", PEER_TRUSTED, .op = &op_admin_revoke_machine},
     {"POST", "/v1/settings/change", PEER_TRUSTED, .op = &op_admin_change_settings},
+    {"POST", WITNESS_SETTINGS_PATH, PEER_WITNESS, .handle = witness_settings_handle},
     {"POST", "/v1/certificates/renew", PEER_NODES | PEER_REGIONS | PEER_WITNESS,
      .op = &op_admin_renew_certificate},
     {"POST", "/v1/console/redeem", PEER_TRUSTED, .op = &op_admin_redeem_console_link},
@@ -137,6 +139,8 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/regions/introduce", PEER_TRUSTED | PEER_TO_WITNESS,
      .op = &op_admin_introduce_region},
     {"POST", "/v1/groups/list", PEER_TRUSTED, .op = &op_admin_list_failover_groups},
+    {"POST", "/v1/groups/regional-keys", PEER_TRUSTED, .op = &op_admin_list_regional_keys},
+    {"POST", "/v1/groups/regional-secrets", PEER_TRUSTED, .op = &op_admin_list_regional_secrets},
     {"POST", "/v1/groups/state", PEER_TRUSTED | PEER_TO_WITNESS, .op = &op_admin_read_group_state},
     {"POST", "/v1/groups/check", PEER_TRUSTED, .op = &op_admin_check_group_member},
     {"POST", "/v1/groups/matches", PEER_TRUSTED, .op = &op_admin_list_key_matches},

@@ -9,6 +9,7 @@
 #include "crypto/root_key/root_source.h"
 #include "server/cli/backup_source.h"
 #include "server/command/age_text.h"
+#include "server/config/stored_settings.h"
 #include "server/node/local_node.h"
 #include "state/settle.h"
 #include "storage/checkpoint/checkpoint.h"
@@ -28,6 +29,7 @@ struct restore {
     struct root_source root; /* from [keys] root_key */
     struct restored result;
     struct settled settled;
+    bool is_copy;  /* see stored_settings_restore */
     uint64_t lost; /* the number of KMS keys and secrets whose root key is not available */
 };
 
@@ -157,6 +159,10 @@ static enum errc restore_region(struct restore *restore, struct err *err) {
         code = restored_review(result, restore->source.repository, err);
     }
     if (code == OK) {
+        code = stored_settings_restore(restore->node.config, result->rebuilt.engine,
+                                       &restore->is_copy, err);
+    }
+    if (code == OK) {
         code = finish_store(restore, err);
     }
     if (code == OK) {
@@ -261,6 +267,13 @@ static void print_warnings(const struct restore *restore) {
         print(stdout, "\nThe restore revoked %s.\n",
               count_text(count, settled->join_tokens, "join token", "join tokens"));
     }
+    if (restore->is_copy) {
+        print(
+            stdout,
+            "\nThe stored settings were written under another certificate authority, so this node "
+            "counts as a copy and ignores them. If it is the real region, set [node] "
+            "shared_settings = true in its file.\n");
+    }
     if (restore->lost > 0) {
         print(stdout,
               "\n%s encrypted under a root key that is not available. Add that key to [keys] "
@@ -301,6 +314,7 @@ static const struct json_member restore_members[] = {
     {"settled_keys", MEMBER_COUNT, AT(settled.keys)},
     {"join_tokens", MEMBER_COUNT, AT(settled.join_tokens)},
     {"without_root_key", MEMBER_COUNT, AT(lost)},
+    {"ignores_settings", MEMBER_FLAG, AT(is_copy)},
     {"since_cut", MEMBER_FLAG, AT(result.since.is_cut)},
     {"since_error", MEMBER_TEXT, AT(result.since_why)},
 };

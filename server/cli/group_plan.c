@@ -46,6 +46,17 @@ bool texts_have(const json_t *texts, const char *text) {
     return false;
 }
 
+void texts_add_missing(json_t *texts, const json_t *others) {
+    const json_t *other;
+    size_t i;
+
+    json_array_foreach(others, i, other) {
+        if (!texts_have(texts, json_string_value(other))) {
+            group_plan_add_word(texts, json_string_value(other));
+        }
+    }
+}
+
 static const char *text_at(const json_t *texts, size_t i) {
     return json_string_value(json_array_get(texts, i));
 }

@@ -27,6 +27,7 @@ void group_plan_add_word(json_t *step, const char *word);
 
 /* Returns true if the array has this text. Accepts NULL. */
 bool texts_have(const json_t *texts, const char *text);
+void texts_add_missing(json_t *texts, const json_t *others);
 
 /* Prints a step as a command line, with an indentation. */
 void group_plan_print(FILE *out, const json_t *step);

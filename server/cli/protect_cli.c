@@ -3,20 +3,30 @@
 #include "api/admin/groups/group_checks.h"
 #include "base/print.h"
 #include "server/cli/default_account.h"
-#include "server/cli/group_plan.h"
+#include "server/cli/gather_plan.h"
 #include "server/cli/region_cli.h"
 #include "storage/groups/groups.h"
 
 #include <string.h>
 #include <unistd.h>
 
+/* The group of an account has this prefix until it can take all secrets. */
+#define UNUSED_PREFIX "redoubt-protect/"
+
 struct protection {
     char account[LIMIT_ACCOUNT + 1];
     char name[LIMIT_GROUP_NAME + 1];
+    char mover[LIMIT_GROUP_NAME + 1]; /* the name of the temporary group that moves secrets */
+    bool is_scattered;                /* another region has secrets that no group has */
+    /* Only a command in a key's own region may copy that key. `keyed` is another region that has
+     * keys, or "". Its secrets may have to wait for those keys. */
+    char keyed[LIMIT_REGION_NAME + 1];
+    bool awaits_keys;
     /* The following members are owned. */
-    json_t *groups; /* the groups of all accounts, by their names */
-    json_t *wanted; /* the description of the account's group */
-    json_t *keys;   /* the ids of this region's keys that no group has */
+    json_t *groups;  /* the groups of all accounts, by their names */
+    json_t *wanted;  /* the description of the account's group */
+    json_t *keys;    /* the ids of this region's keys that no group has */
+    json_t *secrets; /* see struct gathering */
     json_t *plan;
 };
 
@@ -24,6 +34,7 @@ static void protection_fini(struct protection *self) {
     json_decref(self->groups);
     json_decref(self->wanted);
     json_decref(self->keys);
+    json_decref(self->secrets);
     json_decref(self->plan);
 }
 
@@ -33,7 +44,8 @@ static json_t *own_group(const struct protection *self) {
 
 /* Returns true for a group of the account that the plan replaces. */
 static bool is_replaced(const struct protection *self, const char *name, const json_t *group) {
-    return member_is(group, "account", self->account) && strcmp(name, self->name) != 0;
+    return member_is(group, "account", self->account) && strcmp(name, self->name) != 0 &&
+           strcmp(name, self->mover) != 0;
 }
 
 /* --- the wanted group --- */
@@ -50,7 +62,8 @@ static void choose_name(struct protection *self) {
         const int rank = (member_bool(group, "owns_keys") ? 2 : 0) +
                          (json_array_size(member_get(group, "kept_names")) > 0 ? 1 : 0);
 
-        if (member_is(group, "account", self->account) && rank > best) {
+        if (member_is(group, "account", self->account) && rank > best &&
+            strcmp(name, self->mover) != 0) {
             (void)snprintf(self->name, sizeof(self->name), "%s", name);
             best = rank;
         }
@@ -116,17 +129,6 @@ static enum errc check_members(struct cli *cli, const struct protection *self, s
                      LIMIT_GROUP_MEMBERS);
 }
 
-static void add_missing(json_t *texts, const json_t *others) {
-    const json_t *other;
-    size_t i;
-
-    json_array_foreach(others, i, other) {
-        if (!texts_have(texts, json_string_value(other))) {
-            group_plan_add_word(texts, json_string_value(other));
-        }
-    }
-}
-
 /* Nothing that the account's groups promise today may get weaker. */
 static enum errc take_in_groups(struct protection *self, struct err *err) {
     const json_t *kept = member_get(own_group(self), "kept_names"), *former;
@@ -135,11 +137,12 @@ static enum errc take_in_groups(struct protection *self, struct err *err) {
     size_t i;
 
     json_object_foreach(self->groups, name, group) {
-        if (!member_is(group, "account", self->account)) {
+        if (!member_is(group, "account", self->account) || strcmp(name, self->mover) == 0) {
             continue;
         }
-        add_missing(member_get(self->wanted, "map_keys"), member_get(group, "map_keys"));
-        add_missing(member_get(self->wanted, "map_functions"), member_get(group, "map_functions"));
+        texts_add_missing(member_get(self->wanted, "map_keys"), member_get(group, "map_keys"));
+        texts_add_missing(member_get(self->wanted, "map_functions"),
+                          member_get(group, "map_functions"));
         if (member_is(group, "acks", "majority")) {
             member_set_text(self->wanted, "acks", "majority");
         }
@@ -160,21 +163,70 @@ static enum errc take_in_groups(struct protection *self, struct err *err) {
     return OK;
 }
 
-static enum errc note_keys(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
-    return json_array_extend(pager->arg, member_get(page, "keys")) == 0
-               ? OK
-               : err_set(err, ERR_MALFORMED, "the server's response has no keys");
+static bool has_keyed_secret(const struct protection *self, const char *region) {
+    const json_t *row;
+    size_t i;
+
+    json_array_foreach(self->secrets, i, row) {
+        if (member_is(row, "region", region) && member_get(row, "key") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum errc note_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    struct protection *self = pager->arg;
+    const char *region = member_text(pager->request, "region");
+    const bool is_here = strcmp(region, cli->server.region) == 0;
+    json_t *keys = member_get(page, "keys"), *row;
+    size_t i;
+
+    json_array_foreach(member_get(page, "secrets"), i, row) {
+        member_set_text(row, "region", region);
+        CHECK(json_array_append(self->secrets, row) == 0);
+        self->is_scattered = self->is_scattered || !is_here;
+    }
+    if (json_array_size(keys) > 0 && is_here) {
+        CHECK(json_array_extend(self->keys, keys) == 0);
+    } else if (json_array_size(keys) > 0 && !self->awaits_keys) {
+        (void)snprintf(self->keyed, sizeof(self->keyed), "%s", region);
+        self->awaits_keys = has_keyed_secret(self, region);
+    }
+    return OK;
+}
+
+static enum errc list_region(struct cli *cli, struct protection *self, const char *operation,
+                             const char *region, struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("account", self->account, "region", region);
+    struct pager pager = {.operation = operation,
+                          .request = request,
+                          .is_silent = true,
+                          .on_page = note_page,
+                          .arg = self};
+
+    return pager_run(cli, &pager, err);
+}
+
+static enum errc list_regions(struct cli *cli, struct protection *self, struct err *err) {
+    const json_t *regions = member_get(self->wanted, "regions");
+    enum errc code = OK;
+
+    for (size_t i = 0; code == OK && i < json_array_size(regions); i++) {
+        const char *region = json_string_value(json_array_get(regions, i));
+
+        code = list_region(cli, self, "ListRegionalSecrets", region, err);
+        if (code == OK && arg_on(cli, "existing-keys")) {
+            code = list_region(cli, self, "ListRegionalKeys", region, err);
+        }
+    }
+    return code;
 }
 
 static enum errc survey(struct cli *cli, struct protection *self, struct err *err) {
     enum errc code = default_account(cli, self->account, err);
-    AUTO(json_text_release) json_t *request = MEMBERS("account", self->account);
-    struct pager pager = {.operation = "ListRegionalKeys",
-                          .request = request,
-                          .is_silent = true,
-                          .on_page = note_keys,
-                          .arg = self->keys};
 
+    (void)snprintf(self->mover, sizeof(self->mover), "moving-%s", self->account);
     self->wanted =
         json_pack("{s:s,s:s,s:[],s:[],s:b,s:[],s:[]}", "account", self->account, "prefix", "",
                   "regions", "witnesses", "take_keys", true, "map_keys", "map_functions");
@@ -191,7 +243,7 @@ static enum errc survey(struct cli *cli, struct protection *self, struct err *er
     if (is_automatic) {
         member_set_text(self->wanted, "acks", "majority");
     }
-    return code == OK && arg_on(cli, "existing-keys") ? pager_run(cli, &pager, err) : code;
+    return code == OK ? list_regions(cli, self, err) : code;
 }
 
 /* --- the plan --- */
@@ -213,45 +265,61 @@ static void plan_keys(const struct protection *self, json_t *step) {
 /* A group adopts only the secrets and keys of its primary, so the groups move to this region. The
  * group that stays gets all members first, and the others end just before it takes their secrets.
  */
-static void plan_growth(const struct cli *cli, const struct protection *self) {
-    AUTO(json_text_release) json_t *present = members_copy(own_group(self));
+static enum errc plan_growth(const struct cli *cli, const struct protection *self,
+                             struct err *err) {
     AUTO(json_text_release) json_t *narrow = members_copy(self->wanted);
-    const bool adopts = !member_is(present, "prefix", "") || json_array_size(self->keys) > 0;
-    const char *name;
+    const char *here = cli->server.region, *name;
+    const bool widens = !member_is(own_group(self), "prefix", "");
     json_t *group;
 
     json_object_foreach(self->groups, name, group) {
-        if (adopts && member_is(group, "account", self->account) &&
-            !member_is(group, "primary", cli->server.region)) {
-            (void)PLAN_STEP(self->plan, "switchover", "--group", name, "--to", cli->server.region);
-            member_set_text(present, "primary", cli->server.region);
+        if ((widens || json_array_size(self->keys) > 0) &&
+            member_is(group, "account", self->account)) {
+            if (!member_is(group, "primary", here)) {
+                (void)PLAN_STEP(self->plan, "switchover", "--group", name, "--to", here);
+                member_set_text(group, "primary", here);
+            }
+            CHECK(json_array_append_new(self->secrets,
+                                        MEMBERS("name", member_text(group, "prefix"))) == 0);
         }
     }
+    if (json_object_get(self->groups, self->mover) != NULL) {
+        (void)PLAN_STEP(self->plan, "failover-group", "delete", self->mover);
+    }
     member_set_text(narrow, "prefix", NULL);
-    group_plan_change(self->plan, self->name, present, narrow);
+    group_plan_change(self->plan, self->name, own_group(self), narrow);
     plan_keys(self, NULL);
+    if (!widens || self->awaits_keys) {
+        return OK;
+    }
+    const enum errc code = gather_plan(
+        &(struct gathering){self->secrets, self->wanted, self->mover, here, self->plan}, err);
+
     json_object_foreach(self->groups, name, group) {
         if (is_replaced(self, name, group)) {
             (void)PLAN_STEP(self->plan, "failover-group", "delete", name);
         }
     }
-    if (!member_is(present, "prefix", "")) {
-        (void)PLAN_STEP(self->plan, "failover-group", "update", self->name, "--whole-account");
-    }
+    (void)PLAN_STEP(self->plan, "failover-group", "update", self->name, "--whole-account");
+    return code;
 }
 
-/* A secret can join a group only together with its key, or after it. If one command cannot add all
- * keys, the group begins with an unused prefix, and is widened when it has the keys. */
-static void plan_creation(const struct protection *self) {
-    AUTO(json_text_release) json_t *first = members_copy(self->wanted);
-    const bool has_many_keys = json_array_size(self->keys) > LIMIT_GROUP_NEW_KEYS;
-
-    member_set_text(first, "prefix", has_many_keys ? "redoubt-protect/" : NULL);
-    group_plan_change(self->plan, self->name, NULL, first);
-    plan_keys(self, json_array_get(self->plan, 0));
-    if (has_many_keys) {
-        (void)PLAN_STEP(self->plan, "failover-group", "update", self->name, "--whole-account");
+/* A secret can join a group only together with its key, or after it. If one command cannot take in
+ * everything, the group begins with an unused prefix, and then grows. */
+static enum errc plan_creation(const struct cli *cli, const struct protection *self,
+                               struct err *err) {
+    if (!self->is_scattered && json_array_size(self->keys) <= LIMIT_GROUP_NEW_KEYS) {
+        group_plan_change(self->plan, self->name, NULL, self->wanted);
+        plan_keys(self, json_array_get(self->plan, 0));
+        return OK;
     }
+    json_t *first = members_copy(self->wanted);
+
+    member_set_text(first, "prefix", UNUSED_PREFIX);
+    group_plan_change(self->plan, self->name, NULL, first);
+    member_set_text(first, "primary", cli->server.region);
+    member_set(self->groups, self->name, first);
+    return plan_growth(cli, self, err);
 }
 
 /* --- the command --- */
@@ -285,7 +353,8 @@ static enum errc carry_out(struct cli *cli, const struct protection *self, struc
     size_t i;
 
     json_array_foreach(self->plan, i, step) {
-        if (is_verb(step, "delete") && check_widening(cli, self, err) != OK) {
+        if (is_verb(step, "delete") && !texts_have(step, self->mover) &&
+            check_widening(cli, self, err) != OK) {
             return err->code;
         }
         if (group_plan_run(cli, step, false) != 0) {
@@ -311,21 +380,23 @@ static void print_outcome(const struct protection *self) {
           member_bool(self->wanted, "automatic")
               ? "It fails over by itself."
               : "With a third region or a witness, it could fail over by itself.");
+    if (self->keyed[0] != '\0') {
+        print(stdout, "%s has KMS keys of its own. To add them, run the command there too.\n",
+              self->keyed);
+    }
 }
 
 static enum errc run_protect(struct cli *cli, struct err *err) {
-    AUTO(protection_fini) struct protection self = {.keys = json_array(), .plan = json_array()};
+    AUTO(protection_fini)
+    struct protection self = {.keys = json_array(), .secrets = json_array(), .plan = json_array()};
     enum errc code = survey(cli, &self, err);
     const json_t *step;
     size_t i;
 
+    code = code == OK ? (own_group(&self) != NULL ? plan_growth : plan_creation)(cli, &self, err)
+                      : code;
     if (code != OK) {
         return code;
-    }
-    if (own_group(&self) != NULL) {
-        plan_growth(cli, &self);
-    } else {
-        plan_creation(&self);
     }
     out_text(cli, "group", self.name);
     out_member(cli, "steps", json_incref(self.plan));
@@ -346,6 +417,13 @@ static enum errc run_protect(struct cli *cli, struct err *err) {
         return err_set(err, ERR_INVALID_REQUEST, "nothing was changed");
     }
     code = carry_out(cli, &self, err);
+    if (code == OK && self.awaits_keys) {
+        return err_set(
+            err, ERR_INVALID_REQUEST,
+            "the account is not protected yet. Secrets in %s may need KMS keys that only a "
+            "command in that region can add. Run `redoubt protect` in %s next",
+            self.keyed, self.keyed);
+    }
     if (code == OK && !cli->is_json) {
         print_outcome(&self);
     }
@@ -358,7 +436,9 @@ const struct command protect_commands[] = {
      .description =
          "Plans one failover group for the whole account in all regions, with a majority and "
          "automatic failover if there are three regions or a witness. The group takes in the "
-         "account's other groups, and this region's secrets and keys. On a terminal the command "
+         "account's other groups, the secrets of all members, and this region's keys. On a "
+         "terminal the "
+         "command "
          "asks before it runs the plan.\nRun it again after you add or lose a region. With "
          "--dry-run the exit status is 3 if something would change.",
      .args = ARGS(OPT_DEFAULT_ACCOUNT, OPT_SERVER,

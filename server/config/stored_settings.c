@@ -3,6 +3,7 @@
 #include "audit/sinks.h"
 #include "base/folder.h"
 #include "crypto/key_file.h"
+#include "crypto/tls/tls.h"
 #include "server/config/settings.h"
 
 #include <stdlib.h>
@@ -10,7 +11,9 @@
 #include <unistd.h>
 
 /* Each line of the cache is "SOURCE NAME VALUE", in which SOURCE is "all" or "region". */
-#define CACHE "stored-settings"
+#define CACHE     "stored-settings"
+/* This empty file marks a restored copy of another deployment. */
+#define COPY_MARK "restored-copy"
 
 enum { CACHE_MAX = SETTINGS_MAX * (CONFIG_TEXT + 2 * SETTING_NAME) };
 
@@ -85,6 +88,10 @@ void stored_settings_load(struct config *config) {
     struct reading reading = {.path = ""};
     char path[PATH_MAX];
 
+    if (config->sources[setting_find("node", "shared_settings") - settings_table] != SOURCE_FILE &&
+        folder_path(path, config->data, COPY_MARK, NULL, NULL) == OK && access(path, F_OK) == 0) {
+        config->follows_shared = false;
+    }
     if (!config->follows_shared || config->data[0] == '\0' || !read_cache(config, path, &content) ||
         content.len == 0) {
         return;
@@ -127,6 +134,40 @@ enum errc stored_settings_save(const struct config *config, struct err *err) {
     }
     return key_file_replace(path, KEY_FILE_PRIVATE, text.len > 0 ? (const void *)text.data : "",
                             text.len, err);
+}
+
+/* --- a restored store --- */
+
+static bool is_of(const Redoubt__DirectoryEntry *entry, const char *authority) {
+    return entry != NULL &&
+           strcmp(entry->settings->authority != NULL ? entry->settings->authority : "",
+                  authority) == 0;
+}
+
+enum errc stored_settings_restore(const struct config *config, struct engine *engine,
+                                  bool *ret_is_copy, struct err *err) {
+    AUTO(shared_settings_fini) struct shared_settings stored = {.of_all = NULL};
+    struct view *view = view_new(engine);
+    enum errc code =
+        view != NULL ? shared_settings_read(view, config->region, &stored) : ERR_NO_MEMORY;
+    char authority[65] = "", path[PATH_MAX];
+
+    view_free(view);
+    code =
+        code == OK ? folder_path(path, config->data, COPY_MARK, NULL, err) : err_default(err, code);
+    if (code != OK) {
+        return code;
+    }
+    /* One entry with this authority is enough, because the other may precede its replacement. */
+    const bool is_own =
+        (tls_fingerprint(config->peer_ca, authority, NULL) == OK || config->peer_ca[0] == '\0') &&
+        (is_of(stored.of_all, authority) || is_of(stored.of_region, authority));
+
+    *ret_is_copy = !is_own && (stored.of_all != NULL || stored.of_region != NULL);
+    if (!*ret_is_copy) {
+        (void)unlink(path);
+    }
+    return *ret_is_copy ? key_file_replace(path, KEY_FILE_PRIVATE, "", 0, err) : OK;
 }
 
 /* --- checking a new value --- */

@@ -20,6 +20,12 @@ void stored_settings_load(struct config *config);
 /* Writes the cache if its content would change. */
 MUSTCHECK enum errc stored_settings_save(const struct config *config, struct err *err);
 
+/* Prepares the data folder for a restored store. If the store's settings were written under another
+ * certificate authority than the node's, the node is a copy, and must not use the real backup
+ * target or audit sinks. [node] shared_settings then defaults to false, and *ret_is_copy is set. */
+MUSTCHECK enum errc stored_settings_restore(const struct config *config, struct engine *engine,
+                                            bool *ret_is_copy, struct err *err);
+
 /* Checks that the setting exists and can be stored, and that `value` is valid unless it is NULL. */
 setting_check_fn stored_setting_check;
 

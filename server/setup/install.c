@@ -96,7 +96,7 @@ static enum errc add_listeners(struct setup *all, const struct setup_address *ow
     const char *loopback = host_is_loopback(bind) ? bind : "127.0.0.1";
 
     /* The default is not written, because the file would override a stored setting. */
-    return own->port == SETUP_PORT && strcmp(loopback, "127.0.0.1") == 0 && has_api
+    return own->port == SETUP_PORT && strcmp(loopback, "127.0.0.1") == 0
                ? check_port(loopback, own->port + SETUP_METRICS, err)
                : add_listener(all, "metrics listen", loopback, own->port + SETUP_METRICS, err);
 }

@@ -126,7 +126,7 @@ class Deployment:
         special = {"ApplyIdentities": {"document": json.dumps({"accounts": {ACCOUNT: {"users": {"applied": {}}}}})},
                    "MoveIdentityHome": {"region": EAST},
                    "ChangeSettings": {"document": json.dumps({"quotas.tags": "60"})},
-                   "ListRegionalKeys": {"account": ACCOUNT},
+                   "ListRegionalKeys": {"account": ACCOUNT}, "ListRegionalSecrets": {"account": ACCOUNT},
                    "SignOutPerson": {"account": ACCOUNT, "user": "signed-out"},
                    "InviteMachine": {"account": ACCOUNT},
                    "RevokeMachine": {"account": ACCOUNT},

@@ -50,8 +50,9 @@ class Syslog(threading.Thread):
 
 
 class Site:
-    def __init__(self, machines, reader, folder):
+    def __init__(self, machines, reader, folder, has_witness):
         self.machines, self.reader, self.folder, self.balancer = machines, reader, folder, machines["lb1"]
+        self.has_witness = has_witness
         self.clock, self.counter, self.passwords, self.key = clock.Clock(folder / "clock"), 0, {"first"}, {}
 
     def variables(self, **more):
@@ -75,11 +76,12 @@ class Site:
 
     def follow(self, heading):
         text = PAGE[heading].replace("10.0.0.10", self.balancer.address).replace("10.0.0.0", f"{self.machines.network.subnet}.0")
-        return self.reader.follow(text)
+        return self.reader.follow(text.replace("eu-west-1=europe1", "eu-west-1=witness@europe1") if self.has_witness else text)
 
     def write_files_of_balancer(self):
         def listing(text, old, line):
-            return re.sub(rf"(?m)(^{old}.*\n)+", "".join(line.format(name) for name in NODES), text)
+            names = NODES[:-1] if self.has_witness and "server" in old else NODES
+            return re.sub(rf"(?m)(^{old}.*\n)+", "".join(line.format(name) for name in names), text)
         authority = self.machines["east1"].path("etc/redoubt/ca.crt").read_text()
         files = {"haproxy/redoubt-ca.crt": authority, "prometheus/alerts.yml": (PACKAGING / "monitoring/alerts.yml").read_text(),
                  "haproxy/haproxy.cfg": listing((PACKAGING / "balancers/haproxy.cfg").read_text(), "    server ", "    server {0} {0}:7400\n"),
@@ -157,17 +159,33 @@ def set_up(site):
     eventually(site.scraped, 60, 1, "the first scrapes")
 
 
+@contextlib.contextmanager
+def deployment(folder, has_witness=False):
+    for name in ("share", "clock"):
+        (folder / name).mkdir()
+        (folder / name).chmod(0o777)
+    tools, faketime = pathlib.Path(find_aws_cli()).parents[1], pathlib.Path(clock.library()).parent
+    shared = {"/var/backups/redoubt": folder / "share", "/mnt/clock": folder / "clock", tools: tools, faketime: faketime}
+    with Machines([*NODES, "lb1", "web1"], None, *PACKAGES, shared=shared) as machines, Reader(machines) as reader:
+        site, syslog = Site(machines, reader, folder, has_witness), Syslog(f"{machines.network.subnet}.254")
+        with syslog.server:
+            at_once(site.prepare, machines)
+            set_up(site)
+            yield site, syslog
+
+
+def test_the_page_with_a_witness(tmp_path):
+    with deployment(tmp_path, has_witness=True) as (site, _), site.load():
+        for name in NODES[:3]:
+            site.machines[name].switch_off()
+        eventually(lambda: site.primary_node() == "west1", 60, 0.5, "a failover")
+        site.rotate("west1")
+
+
 def test_the_page_and_three_years(tmp_path):
     assert sum(len(page.steps(text)) for heading, text in PAGE.items() if heading != "When a site is lost") == 15
-    for name in ("share", "clock"):
-        (tmp_path / name).mkdir()
-        (tmp_path / name).chmod(0o777)
-    tools, faketime = pathlib.Path(find_aws_cli()).parents[1], pathlib.Path(clock.library()).parent
-    shared = {"/var/backups/redoubt": tmp_path / "share", "/mnt/clock": tmp_path / "clock", tools: tools, faketime: faketime}
-    with Machines([*NODES, "lb1", "web1"], None, *PACKAGES, shared=shared) as machines, Reader(machines) as reader:
-        site, syslog = Site(machines, reader, tmp_path), Syslog(f"{machines.network.subnet}.254")
-        at_once(site.prepare, machines)
-        set_up(site)
+    with deployment(tmp_path) as (site, syslog):
+        machines, reader = site.machines, site.reader
         files = site.configurations(NODES[3:])
         with site.load():
             site.rotate("east1")
@@ -196,4 +214,3 @@ def test_the_page_and_three_years(tmp_path):
         eventually(site.scraped, 60, 1, "all nodes are scraped")
         assert any(b"CertificateRenewed" in line for line in syslog.received)
         assert {path.name for path in (tmp_path / "share").iterdir()} >= {"us-east-1", "us-east-2", "us-west-2", "eu-west-1"}
-        syslog.server.close()

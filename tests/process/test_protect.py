@@ -1,8 +1,11 @@
 """`redoubt protect`, and what `redoubt status` says about the loss of a site."""
+import contextlib
 import json
 import os
 import pty
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -80,15 +83,48 @@ def test_existing_groups_are_taken_in():
         groups.create(cluster, "ops", "ops/", options=("--acks", "majority", "--reads", "linearizable"))
         groups.command(cluster, EAST, "switchover", "--group", "ops", "--to", EUROPE)
         new_key(cluster)
-        cluster.client(WEST).create_secret(Name="western", SecretString="value")
-        assert "no group was deleted" in protect(cluster, status=1) and names(cluster) == ["apps", "ops"]
-        cluster.client(WEST).delete_secret(SecretId="western", ForceDeleteWithoutRecovery=True)
+        for name, refusal in (("other", "each have a secret named other"), ("app", f"Run `redoubt protect` in {WEST}")):
+            cluster.client(WEST).create_secret(Name=name, SecretString="value")
+            assert refusal in protect(cluster, status=1) and names(cluster) == ["apps", "ops"]
+            cluster.client(WEST).delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
+        cluster.client(WEST).create_secret(Name="western", SecretString="western")
         protect(cluster)
         group = groups.wait_settled(cluster, EAST)
         assert names(cluster) == ["apps"] and (group["prefix"], group["automatic"], group["reads"]) == ("", True, "linearizable")
         expect(cluster)
-        for name in ("app/a", "ops/b", "other"):
+        for name in ("app/a", "ops/b", "other", "western"):
             assert cluster.client(EUROPE).get_secret_value(SecretId=name)["SecretString"] == name
+
+
+def test_secrets_and_keys_of_other_regions_are_taken_in_under_writes():
+    with Cluster() as cluster:
+        cluster.start()
+        keys = {region: new_key(cluster, region) for region in (WEST, EUROPE)}
+        cluster.client(EUROPE, service="kms").create_alias(AliasName="alias/shop", TargetKeyId=keys[EUROPE])
+        secrets = {"db": (WEST, {}), "db/east": (EAST, {}), "db/europe": (EUROPE, {"KmsKeyId": "alias/shop"}),
+                   "west/a": (WEST, {"KmsKeyId": keys[WEST]}), "west/b": (WEST, {"AddReplicaRegions": [{"Region": EUROPE}]}), "zone": (EAST, {})}
+        arns = {name: cluster.client(region).create_secret(Name=name, SecretString=name, **more)["ARN"] for name, (region, more) in secrets.items()}
+        wait_in_sync(cluster.client(WEST), "west/b", [EUROPE])
+        assert f"Run `redoubt protect` in {EUROPE} next" in protect(cluster, node=WEST, status=1)
+        assert "--prefix west/ " in protect(cluster, "--dry-run", node=EUROPE, status=3)
+
+        writer, written = cluster.client(WEST, retries=5), []
+        with ThreadPoolExecutor() as pool:
+            running = pool.submit(protect, cluster, node=EUROPE)
+            while not running.done():
+                with contextlib.suppress(writer.exceptions.InvalidParameterException):  # a replica refuses a write until the group has it
+                    written.append(writer.put_secret_value(SecretId="west/b", SecretString="west/b")["VersionId"])
+                time.sleep(0.2)
+            running.result()
+        expect(cluster)
+        assert names(cluster) == ["all"] and groups.command(cluster, WEST, "protect")["steps"] == []
+        for region in (WEST, EUROPE):
+            cluster.kill(region)
+            for name, arn in arns.items():
+                assert cluster.client(secrets[name][0], via=EAST, retries=5).get_secret_value(SecretId=arn)["SecretString"] == name
+            cluster.start(region)
+        versions = cluster.client(EAST).list_secret_version_ids(SecretId="west/b", IncludeDeprecated=True, MaxResults=100)["Versions"]
+        assert written and set(written) <= {row["VersionId"] for row in versions}
 
 
 def test_two_regions_get_a_group_and_a_witness_makes_it_automatic():

@@ -80,6 +80,18 @@ def test_a_removed_node_and_a_removed_region_get_no_certificate():
         assert renewed()[f"{WEST}/0"] == before[f"{WEST}/0"]
 
 
+def test_a_region_that_is_cut_off_from_the_signer_renews_when_it_returns():
+    with Cluster([EAST, WEST]) as cluster:
+        clock = Clock(cluster.folder)
+        keep_one_signer(cluster, EAST)
+        cluster.start(env=clock.environment()).stop(EAST)
+        clock.move(400 * DAY)
+        eventually(lambda: cluster.metric(WEST, "redoubt_certificate_renewal_failing"), 60, 0.5)
+        cluster.start(EAST, env=clock.environment())
+        eventually(lambda: len(left := days_left(cluster)) == 2 and min(left) > 700, 60, 0.5)
+        assert not cluster.metric(WEST, "redoubt_certificate_renewal_failing")
+
+
 def test_nothing_outlives_the_authority_and_its_end_is_announced():
     """The API shares the node's certificate here."""
     with TlsCluster([EAST]) as cluster:

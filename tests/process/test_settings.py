@@ -12,7 +12,7 @@ import backups
 import groups
 from administrator import ask, error_of, make_user, records
 from cluster import ACCOUNT, BINARY, DOOR_OFFSETS, Cluster, eventually
-from groups import EAST, WEST
+from groups import EAST, EUROPE, WEST
 from settings import edit, reference
 from test_group_status import CUT
 
@@ -55,6 +55,13 @@ def shown(cluster, node):
 
 def applied(cluster, name, value, nodes=()):
     eventually(lambda: all(shown(cluster, node).get(name, [None])[0] == value for node in cluster.nodes_of(*nodes)), every=0.1, what=name)
+
+
+def serves(address):
+    try:
+        return urllib.request.urlopen(f"http://{address}/metrics", timeout=5).status == 200
+    except (urllib.error.URLError, ConnectionError):
+        return False
 
 
 def findings(cluster, part):
@@ -225,18 +232,45 @@ def test_a_restored_region_has_its_settings_and_goes_on_with_its_backups():
         backups.wait_safe(cluster, EAST)
 
 
+def test_a_restored_copy_under_another_authority_leaves_the_real_target_alone():
+    with Cluster([EAST]) as real, Cluster([EAST]) as copy:
+        target = real.folder / "backups"
+        private, public = backups.make_recovery_key(real.folder)
+        store(real.start(), f"backup.target={target}", f"backup.recovery_key={public}")
+        real.client(EAST).create_secret(Name="kept", SecretString="value")
+        backups.wait_safe(real, EAST)
+        real.stop(EAST)
+        files = set(target.rglob("*"))
+        backups.burn(copy, EAST)
+        assert "counts as a copy" in backups.backup(copy, EAST, "restore", "--from", target, "--recovery-key", private)
+        copy.start()
+        eventually(lambda: "settings_overridden" in dict(findings(copy, "notices")), every=0.2)
+        assert "backup.target" not in shown(copy, EAST) and set(target.rglob("*")) == files
+        reload(copy, EAST, node={"shared_settings": "true"})
+        applied(copy, "backup.target", str(target))
+
+
+def test_a_witness_follows_the_settings_of_metrics_and_the_log_also_after_a_failover():
+    with Cluster([EAST, WEST], witness=EUROPE) as cluster:
+        address = f"127.0.0.1:{cluster.port + DOOR_OFFSETS[-1] + 1}"
+        store(cluster.start(), f"metrics.listen={address}", "--region", EUROPE)
+        reload(cluster, EUROPE, metrics={"listen": None})
+        store(cluster, "metrics.allow_plain=true", "identity.provider_hosts=idp.example.com")
+        groups.command(cluster, EAST, "protect")
+        eventually(lambda: serves(address) and shown(cluster, EUROPE).get("metrics.allow_plain"), every=0.2)
+        assert "identity.provider_hosts" not in shown(cluster, EUROPE)
+        assert "is a witness" in groups.run(cluster, EAST, "config", "set", "backup.target=/tmp", "--region", EUROPE).stderr
+        cluster.kill(EAST)
+        eventually(lambda: groups.run(cluster, WEST, "config", "unset", "metrics.allow_plain").returncode == 0, every=0.5)
+        eventually(lambda: "metrics.allow_plain" not in shown(cluster, EUROPE), every=0.2)
+
+
 def test_metrics_and_rotation_networks_change_without_a_restart():
     with Cluster([EAST]) as cluster:
         edit(cluster.config(EAST), metrics={"listen": None}, rotation={"private_networks": None, "retry": 1})
         first, second = (f"127.0.0.1:{cluster.port + DOOR_OFFSETS[-1] + i}" for i in (0, 1))
         cluster.node_data(EAST).joinpath("stored-settings").write_text(f"all metrics.listen {first}\n")
         cluster.start()
-
-        def serves(address):
-            try:
-                return urllib.request.urlopen(f"http://{address}/metrics", timeout=5).status == 200
-            except (urllib.error.URLError, ConnectionError):
-                return False
         store(cluster, f"metrics.listen={second}", "metrics.allow_plain=true")
         eventually(lambda: serves(second) and not serves(first))
         with socket.create_server(("127.0.0.1", 0)) as database:

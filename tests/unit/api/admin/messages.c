@@ -594,8 +594,10 @@ static const struct pinned_op {
     {"RevokeMachine", "POST /v1/machines/revoke", "{account:s,name:s!}",
      "{account:s,name:s,arn:s,role:s,state:s,address:s,invited_ms:n,enrolled_ms:n,renewed_ms:n,"
      "expires_ms:n}"},
-    {"ListRegionalKeys", "POST /v1/groups/regional-keys", "{account:s,after:s}",
+    {"ListRegionalKeys", "POST /v1/groups/regional-keys", "{account:s,region:s,after:s}",
      "{keys:[s],next:s}"},
+    {"ListRegionalSecrets", "POST /v1/groups/regional-secrets", "{account:s,region:s,after:s}",
+     "{secrets:[{name:s,key:s}],next:s}"},
     {"ListSettings", "POST /v1/settings/list", "{}", "{settings:[{scope:s,name:s,value:s}]}"},
     {"ChangeSettings", "POST /v1/settings/change", "{scope:s!,document:s!,how:s}",
      "{changes:[{change:s,scope:s,name:s,value:s,former:s}],done:b}"},

@@ -194,6 +194,8 @@ static const struct expected {
     /* A region that shares the identities can be a member of failover groups. It learns names of
        secrets, and may order what an administrator in that region may. */
     {"POST", "/v1/groups/list", true, false, false},
+    {"POST", "/v1/groups/regional-keys", true, false, false},
+    {"POST", "/v1/groups/regional-secrets", true, false, false},
     {"POST", "/v1/groups/state", true, false, false},
     {"POST", "/v1/groups/check", true, false, false},
     {"POST", "/v1/groups/matches", true, false, false},
@@ -231,6 +233,8 @@ static const struct expected {
     {"POST", "/v1/key-uses/store", false, true, false},
     /* The caller must have the key of the old certificate, and gets one with the same identity. */
     {"POST", "/v1/certificates/renew", true, true, false},
+    /* Only a witness gets these settings, which name no destination. */
+    {"POST", "/v1/settings/witness", false, false, false},
     /* Speaks for any region, so it must not be for another one. */
     {"POST", "/v1/replicate/for", false, true, false},
     {"POST", "/v1/groups/probe/for", false, true, false},
@@ -327,7 +331,8 @@ static void test_the_certificate_of_a_witness(void **state) {
         const struct peer_path *row = &peer_paths[i];
 
         has_witness_certificate = true;
-        expect(row, "eu-north-1", MEMBER, is_among(OF_A_VOTE "/v1/certificates/renew ", row));
+        expect(row, "eu-north-1", MEMBER,
+               is_among(OF_A_VOTE "/v1/certificates/renew /v1/settings/witness ", row));
         expect(row, "eu-west-1", MEMBER, is_among("", row));
         expect(row, "us-east-1", MEMBER, is_among("", row));
         has_witness_certificate = false;
