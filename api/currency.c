@@ -7,7 +7,8 @@
 #include <string.h>
 
 #define UNAWARE                                                                                    \
-    "no other region has answered since this region started, so it may have lost a failover group"
+    "this region has not heard from its peers since it started, so it may have lost a failover "   \
+    "group"
 
 enum { SETTLE_MS = 1500 };
 

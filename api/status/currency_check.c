@@ -182,9 +182,12 @@ static bool has_heard(const struct view *view, const char *region) {
     return is_read && is_confirmed;
 }
 
+/* A peer knows only its own groups, so the answer of a region outside them proves nothing. The home
+ * of the identities is the peer that this region depends on in any case. */
 static bool is_unaware(struct currency_checker *checker, const struct view *view) {
     const struct service *service = checker->service;
-    char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1];
+    char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1],
+                                    home[LIMIT_REGION_NAME + 1];
     bool has_peer = false;
     unsigned level = 0;
 
@@ -192,13 +195,18 @@ static bool is_unaware(struct currency_checker *checker, const struct view *view
         (view_level(view, &level) == OK && level > 0 && level < LEVEL_OF_GROUPS)) {
         return false;
     }
+    if (identity_home_elsewhere(service, home, sizeof(home)) != OK) {
+        return true;
+    }
     do {
         memcpy(after, region, sizeof(after));
         peer_regions_next(service->regions, after, region);
         if (region[0] != '\0' && peer_regions_trust(service->regions, region) &&
             !peer_regions_is_paused(service->regions, region)) {
             has_peer = true;
-            checker->has_heard_peer = checker->is_ready && has_heard(view, region);
+            checker->has_heard_peer = checker->is_ready &&
+                                      (home[0] == '\0' || strcmp(home, region) == 0) &&
+                                      has_heard(view, region);
         }
     } while (region[0] != '\0' && !checker->has_heard_peer);
     return has_peer && !checker->has_heard_peer;
