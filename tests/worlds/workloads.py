@@ -293,6 +293,58 @@ def rotation(world):
         rest(world, 5)
 
 
+# ---- settings and certificates ----
+
+class Setting(Fact):
+    """The value of a stored setting that a node has applied."""
+
+    subject, is_read_at_once, NAME = "identity", False, "identity.provider_hosts"
+
+    def store(self):
+        self.states.append(f"{new_name('host')}.example.com")
+        while not self.is_retired:
+            node = self.world.balancer.choose()
+            if node and self.world.deployment.run(node, "config", "set", f"{self.NAME}={self.states[-1]}").returncode == 0:
+                self.acknowledged = len(self.states) - 1
+                return
+            time.sleep(2)
+
+    def observe(self, client):
+        done = self.world.deployment.run(client.via, "config", "show", "--json")
+        if done.returncode != 0:
+            return None, None
+        values = [row["value"] for row in json.loads(done.stdout)["settings"] if row["name"] == self.NAME]
+        return values[0] if values else MISSING, self.world.deployment.region_of(client.via)
+
+
+def settings(world):
+    setting = Setting(world, "setting", MISSING)
+    while True:
+        setting.store()
+        rest(world, 8)
+
+
+class Certificates(Fact):
+    """Whether a node has renewed a certificate that is about to expire."""
+
+    subject, is_read_at_once = "identity", False
+
+    def observe(self, client):
+        path = self.world.deployment.node_data(client.via) / "renewed-node.pem"
+        return "renewed" if path.exists() else "expiring", self.world.deployment.region_of(client.via)
+
+
+def renewal(world):
+    """Gives all nodes certificates with 100 days left, so that they renew them while the faults strike."""
+    rest(world, 15)
+    certificates = Certificates(world, "certificates", "expiring")
+    world.deployment.shorten_certificates(100)
+    certificates.states.append("renewed")
+    certificates.acknowledged = 1
+    while True:
+        time.sleep(3600)
+
+
 # ---- tokens and cursors ----
 
 def pages(world):
