@@ -2,12 +2,11 @@
 import datetime
 import hashlib
 import json
-import platform
 import urllib.parse
 import uuid
 
 from bundle import Bundle
-from sysroot import Package
+from sysroot import DEBIAN, Package
 
 CONSOLE_BUILD_TOOLS = ("@gfx/zopfli", "esbuild")  # the console's other npm dependencies are in the program
 
@@ -18,9 +17,9 @@ def library(name: str, version: str, purl: str) -> Component:
     return {"type": "library", "bom-ref": purl, "name": name, "version": version, "purl": purl}
 
 
-def debian_library(package: Package, debian: str) -> Component:
+def debian_library(package: Package) -> Component:
     """Debian's advisories name source packages. Grype reads that name from the qualifier `upstream`, and Trivy from its properties."""
-    qualifiers = {"arch": package.architecture, "distro": f"debian-{debian}", "upstream": f"{package.source}@{package.source_version}"}
+    qualifiers = {"arch": package.architecture, "distro": f"debian-{DEBIAN}", "upstream": f"{package.source}@{package.source_version}"}
     purl = f"pkg:deb/debian/{urllib.parse.quote(package.name)}@{urllib.parse.quote(package.version)}?{urllib.parse.urlencode(qualifiers)}"
     return library(package.name, package.version, purl) | {
         "hashes": [{"alg": "SHA-256", "content": package.sha256}],
@@ -36,8 +35,8 @@ def console_libraries(bundle: Bundle) -> list[Component]:
 
 def describe(bundle: Bundle) -> str:
     """The serial number is derived from the contents, so that a repeated build gives the same text."""
-    release, debian = bundle.release, platform.freedesktop_os_release()["VERSION_ID"]
-    libraries = [debian_library(package, debian) for package in bundle.packages()] + console_libraries(bundle)
+    release = bundle.release
+    libraries = [debian_library(package) for package in bundle.packages()] + console_libraries(bundle)
     facts = {"redoubt:architecture": bundle.architecture, "redoubt:commit": release.commit}
     document = {
         "metadata": {
@@ -45,7 +44,7 @@ def describe(bundle: Bundle) -> str:
             "component": {"type": "application", "bom-ref": "redoubt", "name": "redoubt", "version": release.version,
                           "properties": [{"name": name, "value": value} for name, value in facts.items() if value]}},
         # Scanners choose their list of advisories by the operating system.
-        "components": [{"type": "operating-system", "bom-ref": "debian", "name": "debian", "version": debian}, *libraries],
+        "components": [{"type": "operating-system", "bom-ref": "debian", "name": "debian", "version": DEBIAN}, *libraries],
         "dependencies": [{"ref": "redoubt", "dependsOn": [entry["bom-ref"] for entry in libraries]}],
     }
     serial = uuid.UUID(bytes=hashlib.sha256(json.dumps(document).encode()).digest()[:16], version=4)

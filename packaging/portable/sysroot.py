@@ -1,6 +1,6 @@
 """Unpacks Debian's packages for one architecture into a folder, without root's rights and without changing the machine.
 
-The packages come from the machine's own package sources, with their newest security updates. apt checks their signatures."""
+The packages are those of Debian 13 with their newest security updates, from the mirrors that the machine uses. apt checks their signatures."""
 import dataclasses
 import hashlib
 import os
@@ -12,6 +12,7 @@ from shell import ROOT, BuildError, output, run
 
 # The compiler's name for each of Debian's architectures. rpm uses the same names.
 PROCESSORS = {"amd64": "x86_64", "arm64": "aarch64"}
+DEBIAN = "13"  # the release that scripts/deps names
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,10 +50,12 @@ class Sysroot:
     def download(self, state: pathlib.Path, names: list[str]) -> list[pathlib.Path]:
         """apt gets an empty list of installed packages, so it fetches every dependency."""
         shutil.rmtree(state, ignore_errors=True)
-        for folder in ("lists/partial", "archives/partial"):
+        for folder in ("lists/partial", "archives/partial", "sources"):
             (state / folder).mkdir(parents=True)
         (state / "status").touch()
-        settings = {"Dir::State": state, "Dir::State::status": state / "status", "Dir::Cache": state, "APT::Architecture": self.architecture,
+        (state / "sources/debian.sources").write_text(output(ROOT / "scripts/deps", "sources"))
+        settings = {"Dir::Etc::SourceList": "/dev/null", "Dir::Etc::SourceParts": state / "sources",
+                    "Dir::State": state, "Dir::State::status": state / "status", "Dir::Cache": state, "APT::Architecture": self.architecture,
                     "APT::Architectures": self.architecture, "APT::Sandbox::User": "root", "Debug::NoLocking": "true"}
         apt = ["apt-get", "-qq", *(f"-o{name}={value}" for name, value in settings.items())]
         run(*apt, "update")

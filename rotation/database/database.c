@@ -2,10 +2,26 @@
 
 #include "base/child.h"
 #include "base/limits.h"
+#include "base/log.h"
 #include "base/self.h"
+#include "rotation/database/database_confine.h"
 #include "rotation/database/database_wire.h"
 
+#include <errno.h>
+#include <string.h>
+
 enum { ANSWER_MAX = 128 };
+
+/* The child has no log. It inherits this process's filters, so both get the same answer. */
+static void warn_if_unconfined(void) {
+    static atomic_flag has_checked = ATOMIC_FLAG_INIT;
+
+    if (!atomic_flag_test_and_set(&has_checked) && !database_can_confine()) {
+        LOG_WARN("rotation.unconfined", F_STR("error", strerrordesc_np(errno)),
+                 F_STR("detail", "Landlock is not available, so the process that connects to "
+                                 "databases can read the server's files"));
+    }
+}
 
 enum errc database_ask(const struct database_task *task, unsigned timeout_ms,
                        const atomic_bool *is_cancelled, struct database_answer *ret,
@@ -24,6 +40,7 @@ enum errc database_ask(const struct database_task *task, unsigned timeout_ms,
     if (!database_task_write(task, &order)) {
         return err_default(err, ERR_NO_MEMORY);
     }
+    warn_if_unconfined();
     run.input = order.data;
     run.input_len = order.len;
     code = child_run(&run, &heard, &why);

@@ -43,6 +43,14 @@ static void allow(int rules, const char *path) {
     (void)close(rule.parent_fd);
 }
 
+static long landlock_version(void) {
+    return syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
+}
+
+bool database_can_confine(void) {
+    return landlock_version() > 0;
+}
+
 void database_confine(const char *ca) {
     static const char *const readable[] = {"/usr",
                                            "/lib",
@@ -58,10 +66,8 @@ void database_confine(const char *ca) {
                                            "/etc/localtime",
                                            "/dev/urandom",
                                            "/dev/null"};
-    const long version =
-        syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
     const struct rules wanted = {.files = ALL_ACCESS,
-                                 .scopes = version >= KNOWS_SCOPES ? ALL_SCOPES : 0};
+                                 .scopes = landlock_version() >= KNOWS_SCOPES ? ALL_SCOPES : 0};
     const int rules = (int)syscall(SYS_landlock_create_ruleset, &wanted, sizeof(wanted), 0);
 
     if (rules < 0) {

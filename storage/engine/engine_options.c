@@ -1,6 +1,7 @@
 /* How RocksDB is set up: for two cores and a small machine, and for our four kinds of data. */
 #include "storage/engine/engine_inner.h"
 
+#include "base/check.h"
 #include "base/open_files.h"
 
 enum {
@@ -24,7 +25,17 @@ enum {
     INFO_LOGS_KEPT = 4,
 };
 
+/* RocksDB cannot write INFO_LOG_SILENT into its file of options, which nothing reads. From version
+ * 8 on it would refuse to open the database for that reason. */
+static void do_without_options_file(rocksdb_options_t *options) {
+    char *error = NULL;
+
+    rocksdb_get_options_from_string(options, "fail_if_options_file_error=false", options, &error);
+    CHECK(error == NULL);
+}
+
 static void set_database(rocksdb_options_t *options) {
+    do_without_options_file(options);
     rocksdb_options_set_create_if_missing(options, 1);
     rocksdb_options_set_create_missing_column_families(options, 1);
     rocksdb_options_set_paranoid_checks(options, 1);

@@ -2,7 +2,11 @@
 foreach(rule includes purity banned timing cleanups sizes references secrets libraft test_rules)
   suite_test(lint/${rule} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py ${rule} RELEASE quick COST ${SUITE_FIRST})
 endforeach()
-suite_test(lint/format COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py format RELEASE quick COST ${SUITE_FIRST} PACKAGES clang-format-14)
+# Each version of clang-format formats differently, and Debian 13 lacks the one that the project uses.
+cmake_host_system_information(RESULT DEBIAN QUERY DISTRIB_VERSION_ID)
+if(DEBIAN STREQUAL 12)
+  suite_test(lint/format COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py format RELEASE quick COST ${SUITE_FIRST} PACKAGES clang-format-14)
+endif()
 foreach(what status_messages manual comments)
   suite_test(lint/${what} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${what}.py RELEASE quick COST ${SUITE_FIRST})
 endforeach()

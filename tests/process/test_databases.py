@@ -7,12 +7,13 @@ import signal
 import socket
 import struct
 import subprocess
+import sys
 import threading
 import time
 
 import pytest
 
-from cluster import BINARY, eventually
+from cluster import BINARY, Cluster, eventually
 from databases import ADMIN, ADMIN_PASSWORD, free_port, kinds
 from test_authorities import another_authority, system_trusts
 from timing import within
@@ -292,6 +293,26 @@ def test_a_server_that_answers_without_end():
         child.returncode = -9
         child.stdout.close()
         assert used.ru_maxrss < 256 * 1024 or not is_bounded
+
+
+WITHOUT_LANDLOCK = """import errno, os, sys, seccomp
+calls = seccomp.SyscallFilter(seccomp.ALLOW)
+calls.add_rule(seccomp.ERRNO(errno.ENOSYS), "landlock_create_ruleset")
+calls.load()
+os.execv(sys.argv[1], sys.argv[1:])"""
+
+
+def test_a_kernel_without_landlock_is_logged_once():
+    with Cluster(["us-east-1"]) as cluster:
+        command = cluster.command("us-east-1")
+        cluster.command = lambda node: [sys.executable, "-c", WITHOUT_LANDLOCK, *command]
+        client = cluster.start().client("us-east-1")
+        for name in ("a", "b"):
+            login = {"engine": "postgres", "host": "127.0.0.1", "port": free_port(), "username": "app", "password": "first"}
+            client.create_secret(Name=name, SecretString=json.dumps(login))
+            client.rotate_secret(SecretId=name, RotationLambdaARN="redoubt-single-user", RotationRules={"AutomaticallyAfterDays": 7})
+        eventually(lambda: cluster.log_path("us-east-1").read_text().count("event=rotation.failed") >= 2)
+        assert cluster.log_path("us-east-1").read_text().count("event=rotation.unconfined") == 1
 
 
 def test_no_task():

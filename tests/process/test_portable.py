@@ -5,11 +5,13 @@ import pathlib
 import re
 import shlex
 import shutil
+import socket
 import subprocess
 import sys
 
 import pytest
 
+import page
 import programs
 from cluster import REGIONS, eventually
 from debian import USER, Machines, run
@@ -18,6 +20,7 @@ from manual import sections
 from other_systems import NATIVE, PROCESSORS, emulating, inside, name_server
 from packaged import built_checkout, one
 from test_packages import Reader, give_next_release
+from test_tls_clients import TlsCluster
 
 A, B, C = REGIONS
 HERE = pathlib.Path(__file__).resolve().parent
@@ -171,6 +174,22 @@ def test_the_archive_loads_no_library_of_the_system(launcher, tmp_path):
     assert len(loaded) > 30 and [path for path in loaded if not path.startswith(str(launcher.parent))] == []
 
 
+def test_keys_are_exchanged_with_x25519mlkem768(launcher, monkeypatch):
+    """Every port prefers that group, and a node offers a share for it when it calls a peer."""
+    openssl = programs.find_installed("bin/openssl", "openssl=3.5.4")
+    monkeypatch.setattr(TlsCluster, "binary", lambda *_: str(launcher))
+    with TlsCluster() as cluster, socket.create_server(("127.0.0.1", 0)) as peer:
+        folder, ports = cluster.start().node_folder(A), re.findall(r"(?m)^listen = (.*)", cluster.config(A).read_text().partition("[metrics]")[0])
+        said = [subprocess.run([openssl, "s_client", "-connect", address, "-cert", folder / "node.crt", "-key", folder / "node.key"], input="",
+                               capture_output=True, text=True, timeout=30).stdout for address in ports]
+        assert ["TLS1.3 group: X25519MLKEM768" in text for text in said] == [True] * 3
+        with subprocess.Popen([launcher, "region", "add", B, f"127.0.0.1:{peer.getsockname()[1]}", "--config", cluster.config(A)]):
+            peer.settimeout(30)
+            with peer.accept()[0] as connection, connection.makefile("rb") as stream:
+                hello = stream.read(int.from_bytes(stream.read(5)[3:]))
+        assert bytes.fromhex("11ec") + (1216).to_bytes(2) in hello  # the group's code, and the length of its share
+
+
 def test_a_copied_launcher_says_what_is_missing(launcher, tmp_path):
     done = subprocess.run([shutil.copy(launcher, tmp_path), "version"], capture_output=True, text=True)
     assert done.returncode == 127 and "ld.so: No such file" in done.stderr and "symbolic link" in done.stderr
@@ -193,7 +212,7 @@ def test_the_sbom_is_valid_and_complete(dist, tmp_path, architecture):
     program = unpack_deb(dist, architecture, tmp_path / "root")
     assert (tmp_path / "root/usr/share/redoubt/sbom.cdx.json").read_text() == path.read_text()
     running = json.loads(run(*emulating(architecture), "chroot", tmp_path / "root", program, "version", "--json"))["libraries"]
-    assert components["libssl3"]["version"].startswith(running["openssl"]) and components["libcurl4"]["version"].startswith(running["libcurl"])
+    assert components["libssl3t64"]["version"].startswith(running["openssl"]) and components["libcurl4t64"]["version"].startswith(running["libcurl"])
     licensed = {notice.parent.name for notice in (tmp_path / "root/usr/share/doc/redoubt/bundled").glob("*/copyright")}
     assert licensed == {name for name, entry in components.items() if entry.get("purl", "").startswith("pkg:deb/")}
 
@@ -224,6 +243,17 @@ def server_of(machine, reader):
     return pid
 
 
+def start_the_manuals_service(machine, reader):
+    """Debian 11 has the oldest systemd that the manual names."""
+    unit, = (block for block in page.blocks(sections("applications.md")["Start the service"]) if block[0] == "[Service]")
+    start = "ExecStart=sh -c 'cat $DATABASE_PASSWORD_FILE >/run/seen; exec sleep infinity'"
+    machine.path("etc/systemd/system/app.service").write_text("\n".join([*unit, start, ""]).replace("#password", ""))
+    machine.path("etc/default/redoubt-agent").write_text(reader.enter("env | grep ^AWS_", machine.name)[0] + "\n")
+    machine.run("sudo systemctl daemon-reload; sudo systemctl start redoubt-agent app")
+    eventually(lambda: machine.attempt("sudo cat /run/seen").stdout == "s1", 60, 0.2, "the service's secret")
+    machine.run("sudo systemctl stop app")
+
+
 @pytest.mark.parametrize("release", ["bullseye", "trixie"])
 def test_the_deb_on_other_releases_of_debian(dist, tmp_path, release):
     package = one(dist, f"*_{NATIVE}.deb")
@@ -231,6 +261,7 @@ def test_the_deb_on_other_releases_of_debian(dist, tmp_path, release):
         machine = machines["node1"]
         machine.run(install_command("deb"))
         before = serve_a_secret(machine, reader)
+        start_the_manuals_service(machine, reader)
         give_next_release(package, tmp_path, [machine])
         machine.run(install_command("deb"))
         assert server_of(machine, reader) != before

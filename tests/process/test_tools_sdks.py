@@ -1,5 +1,5 @@
 """AWS's CLI and its SDKs for several languages against regions that answer 4 percent of the service's rates: typed errors, paginators, waiters,
-and retries that get through. Each program is in tools/sdks, and ends with "ok" and the SDK's version."""
+and retries that get through. Each program is in tools/sdks or tools/go, and ends with "ok" and the SDK's version."""
 import os
 import shutil
 
@@ -7,11 +7,11 @@ import pytest
 
 from machine import lacks
 from npm import installed_client
-from programs import find_installed, find_program, find_sources
+from programs import cache_folder, find_installed, find_program, find_sources
+from test_tools_go import build_module
 from tools import HERE, Place
 
 SOURCES = HERE / "sdks"
-GO = "usr/share/gocode"
 GEMS = "usr/share/rubygems-integration/all/gems"
 
 
@@ -28,11 +28,8 @@ def python():
 
 
 def go():
-    program = find_program("go", "go-nocgo")
-    sources = find_sources(GO, "golang-github-aws-aws-sdk-go-v2-dev", "golang-github-aws-smithy-go-dev", "golang-github-jmespath-go-jmespath-dev")
-    kept = str(sources.parents[2] / "built")  # for the next run
-    return lambda place: place.run(program, "run", SOURCES / "main.go", GO111MODULE="off", GOPATH=str(sources), GOCACHE=kept, GOTOOLCHAIN="local",
-                                   CGO_ENABLED="0", GOTELEMETRY="off")
+    program = build_module("all_services", cache_folder())
+    return lambda place: place.run(program)
 
 
 def cpp():

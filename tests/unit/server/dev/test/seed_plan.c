@@ -71,7 +71,7 @@ static void expect_named(const char *name, const char *text, const char *calls) 
         buf_append_u8(&out, '\n');
     }
     buf_append_u8(&out, '\0');
-    assert_string_equal(out.data, calls);
+    assert_string_equal((const char *)out.data, calls);
     buf_fini(&out);
     seed_plan_fini(&plan);
 }
