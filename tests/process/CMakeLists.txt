@@ -39,12 +39,12 @@ endif()
 set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
 # Only the tests of packaging and of other projects' tools may stay outside CI, and the one that takes the whole machine for ten minutes.
 set(CLIENTS tools_go tools_java tools_python tools_rust)
-set(ALL false_alarms helm install kit_downloads packages portable
+set(ALL bare_debian false_alarms helm install kit_downloads packages portable
     signing_helper tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault ${CLIENTS})
 
 # These files never run under AddressSanitizer and UndefinedBehaviorSanitizer. They measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
-set(WITHOUT_SANITIZERS production agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
+set(WITHOUT_SANITIZERS bare_debian production agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
     dev_moves dev_nodes directory false_alarms faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
@@ -70,7 +70,7 @@ endfunction()
 needs(python3-cryptography login login_command sign_in)
 needs(chromium kit_front)
 needs(chromium-headless-shell console login sign_in)
-needs(python3-seccomp console kit_front login sign_in)
+needs(python3-seccomp console databases kit_front login sign_in)
 needs("fonts-inter;fonts-jetbrains-mono" console)
 needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases group_drill rotation_databases rotation_page sandbox)
 needs(postgresql group_rotation)
@@ -100,14 +100,16 @@ needs(haproxy balancers)
 needs("iproute2;golang-go;ca-certificates" soak)
 needs("build-essential;debhelper;rpm;mmdebstrap;systemd;systemd-container;skopeo;umoci" packages portable)
 needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd production)
+needs("mmdebstrap;mount" bare_debian)
+needs("mount;procps;binutils" helm)
 needs("lintian;curl;jq" packages)
 needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
-set(COSTS packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_keys=90 one_name=60 witness=120 witness_secrecy=50 balancers=45 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
+set(COSTS bare_debian=1200 packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_keys=90 one_name=60 witness=120 witness_secrecy=50 balancers=45 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
     production=200 protect=30 renewal=60 settings=70
-    crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=130 backup_targets=120 history_members=120
+    crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=900 backup_targets=120 history_members=120
     damaged_stores=110 sick_nodes=110 directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
     canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80
     tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 every_administration=75 link_faults=75 help=70 kms=70 lost_regions=70 runbooks_quorum=70

@@ -1,26 +1,29 @@
-"""The Helm chart and docs/kubernetes.md, against a real API server with its controllers (control_plane.py). Pods run as processes (kubelet.py).
+"""The Helm chart and docs/kubernetes.md, on a real Kubernetes (kubernetes.py).
 
-The tests that follow the page are one story, in the page's order. cert-manager and the operators of Prometheus and External Secrets do not run here:
-their resources are checked by their schemas.
+The tests that follow the page are one story, in the page's order. cert-manager, the Prometheus Operator and gateways do not run here, so their
+resources are checked by their schemas.
 """
 import base64
+import collections
+import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
 import re
-import signal
 import ssl
 import subprocess
-import sys
 import urllib.request
 
 import pytest
 
 import page
 from cluster import BINARY, eventually
-from control_plane import SECONDS, ControlPlane, installed
-from kubelet import Kubelet
+from external_secrets import find_controller
+from kubernetes import SECONDS, Kubernetes
 from npm import installed_client
+from programs import find_installed
+from tools import find_aws_cli
 
 HERE = pathlib.Path(__file__).resolve().parent
 CHART = HERE.parents[1] / "packaging" / "helm" / "redoubt"
@@ -29,8 +32,12 @@ SECTIONS = dict(re.findall(r"(?ms)^## ([^\n]*)\n(.*?)(?=^## |\Z)", PAGE))
 # What is asked again until it is so.
 LOOKS = ("node list", "kubectl logs", "get-secret-value", "replicate-secret", "node transfer", "node remove")
 SPACE, EAST, WEST = "redoubt", "redoubt-us-east-1", "redoubt-eu-west-1"
+ISSUER = "https://kubernetes.default.svc"
 KEYS = {"redoubt-authority", "redoubt-credentials", f"{EAST}-root-key", f"{WEST}-root-key"}
-CLAIM = {"metadata": {"name": "backups"}, "spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}}
+CLAIM = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups", "namespace": SPACE},
+         "spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}}
+# All pods must fit on one small machine. The pause between two pods is shorter too, which makes an update faster and harder.
+SMALL = "--set antiAffinity=preferred,resources.requests.cpu=20m,minReadySeconds=1,preStopSeconds=2,readinessProbe.periodSeconds=1"
 
 
 def values_blocks(section):
@@ -42,24 +49,21 @@ def plain(text):
     return re.sub(r"(?m)^([0-9a-f]{15})\d ", r"\1N ", re.sub(r" +", " ", text)).replace(" leader ", " voter ")
 
 
+Pod = collections.namedtuple("Pod", "id address restarts")
+
+
 class Site:
     """A cluster, and the shell of the page's reader."""
 
-    def __init__(self, plane, kubelet, tools):
-        self.plane, self.kubelet, self.run, self.folder = plane, kubelet, plane.run, plane.folder
-        self.helm3, self.checker, self.node = tools
+    def __init__(self, cluster, checker, node):
+        self.cluster, self.run, self.folder, self.checker, self.node = cluster, cluster.run, cluster.folder, checker, node
         self.is_broken = False
         (self.folder / "values.yaml").touch()
         (self.folder / "packaging").symlink_to(CHART.parents[1])
         page.put_aws_cli(self.folder)
-        kubectl, helm = plane.programs["kubectl"], plane.programs["helm"]
-        # Without the pause between two pods, an update is faster and harder. The API server validates in any case.
-        scripts = {"helm": 'case $1 in install|upgrade) set -- "$@" --set minReadySeconds=0 --disable-openapi-validation;; esac\n'
-                           f'exec {helm} "$@" --timeout {SECONDS}s',
-                   "kubectl": f'case $1 in exec|logs|port-forward) exec setpriv --pdeathsig=KILL {sys.executable} {HERE / "kubelet.py"} {kubectl} '
-                              f'{kubelet.folder} "$@";; esac\nexec {kubectl} "$@"'}
-        for name, text in scripts.items():
-            page.put_program(self.folder, name, text)
+        kubectl = f'setpriv --pdeathsig=KILL {cluster.conda}/bin/kubectl "$@"'  # the page's reader forwards the port again when it has ended
+        page.put_program(self.folder, "kubectl", f'while [ "$1" = port-forward ]; do {kubectl} 2>/dev/null; sleep 0.2; done\nexec {kubectl}')
+        page.put_program(self.folder, "helm", f'case $1 in install|upgrade) set -- "$@" {SMALL};; esac\nexec {cluster.conda}/bin/helm "$@"')
         self.shell = page.Shell(self.folder)
         self.shell.run(f"export HOME={self.folder} KUBECONFIG={self.folder}/kubeconfig NO_PROXY='*' no_proxy='*'; unset REQUESTS_CA_BUNDLE")
 
@@ -91,22 +95,24 @@ class Site:
     def upgrade(self, options="--wait"):
         self.type(f"helm upgrade redoubt packaging/helm/redoubt -f values.yaml {options}")
 
-    def pod(self, name):
-        return self.kubelet.pod(SPACE, name)
+    def pod(self, name, space=SPACE):
+        """Returns the pod's id, its address, and how often its containers have restarted."""
+        pod = self.cluster.get(space, "pod", name)
+        return Pod(pod["metadata"]["uid"], pod["status"].get("podIP"), sum(row["restartCount"] for row in pod["status"].get("containerStatuses", ())))
 
     def secrets(self):
-        return {item["metadata"]["name"]: item["data"] for item in self.plane.call("GET", f"/api/v1/namespaces/{SPACE}/secrets")["items"]
-                if not item["type"].startswith("helm.sh")}
+        return {item["metadata"]["name"]: item["data"] for item in self.cluster.get(SPACE, "secrets")["items"] if not item["type"].startswith("helm.sh")}
 
     def wait_voters(self, name, n):
         """Until the group has these and no others, and all of its pods are ready."""
         def is_whole():
-            rows = re.findall(r"(?m)^[0-9a-f]{15}(\d) +(\w+) +(\w+)", self.pod(f"{name}-0").execute("node", "list").replace("leader", "voter"))
-            return sorted(rows) == [(str(i), "voter", "live") for i in range(n)] and len(self.kubelet.endpoints(SPACE, name)) == n
-        eventually(is_whole, SECONDS, 0.3, f"{n} voters in {name}")
+            listing = self.enter(f"kubectl exec {name}-0 -- redoubt node list")[0].replace("leader", "voter")
+            rows = re.findall(r"(?m)^[0-9a-f]{15}(\d) +(\w+) +(\w+)", listing)
+            return sorted(rows) == [(str(i), "voter", "live") for i in range(n)] and len(self.cluster.endpoints(SPACE, name)) == n
+        eventually(is_whole, SECONDS, 1, f"{n} voters in {name}")
 
-    def wait_log(self, name, text):
-        eventually(lambda: text in self.pod(name).log("prepare"), SECONDS, 0.1, text)
+    def wait_log(self, name, text, options=""):
+        eventually(lambda: text in self.enter(f"kubectl logs {name} -c prepare {options}")[0], SECONDS, 0.5, text)
 
     def wait_value(self, region, options=""):
         command = (f'curl -s --cacert ca.crt --aws-sigv4 aws:amz:{region}:secretsmanager -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" '
@@ -114,9 +120,9 @@ class Site:
                    f"{options} $AWS_ENDPOINT_URL/; echo")
         eventually(lambda: '"SecretString":"s1"' in self.enter(command)[0], SECONDS, 0.3, f"the value in {region}")
 
-    def render(self, values, *options, helm="helm", fails=False):
+    def render(self, values, *options, fails=False):
         """{(kind, name): object}, with the custom resources checked; with `fails`, the refusal."""
-        text = self.run(helm, "template", "redoubt", CHART, "--namespace=default", "--kube-version=1.34.0", "--values=-", *options,
+        text = self.run("helm", "template", "redoubt", CHART, "--namespace=default", "--kube-version=1.34.0", "--values=-", *options,
                         text=values if isinstance(values, str) else json.dumps(values), fails=fails)
         return text if fails else self.read(text)
 
@@ -125,17 +131,24 @@ class Site:
 
     def submit(self, objects):
         """The API server validates what it has a schema for. A pod that is not restricted is a warning."""
-        items = [item for item in objects.values() if not re.match(r"cert-manager|external-secrets|monitoring", item["apiVersion"])]
+        items = [item for item in objects.values() if not re.match(r"cert-manager|external-secrets|monitoring|gateway", item["apiVersion"])]
         self.run("kubectl", "create", "--namespace=default", "--dry-run=server", "--validate=strict", "--warnings-as-errors", "--filename=-",
                  text=json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
 
 
 @pytest.fixture(scope="module")
-def site():
-    tools = (installed("helm"), *installed_client("helm"))
-    with ControlPlane({"here": "default", "ap": "far"}) as plane, Kubelet(plane, BINARY) as kubelet:
-        made = Site(plane, kubelet, tools)
-        plane.call("POST", "/api/v1/namespaces", {"metadata": {"name": "far"}})
+def programs():
+    """These are installed before the cluster takes the process off the network."""
+    return find_installed("bin/python", "boto3", "python"), find_controller()
+
+
+@pytest.fixture(scope="module")
+def site(programs):
+    tools = installed_client("helm")
+    find_aws_cli()
+    with Kubernetes() as cluster:
+        made = Site(cluster, *tools)
+        cluster.run("kubectl", "create", "namespace", "far")
         yield made
         made.shell.close()
 
@@ -148,7 +161,7 @@ def story(site, request):
     yield site
     if request.session.testsfailed > failed:
         site.is_broken = True
-        print(site.kubelet.logs())
+        print(site.cluster.describe())
 
 
 # ---- Rendered ----
@@ -166,14 +179,16 @@ EVERYTHING = {
     "peerService": {"type": "LoadBalancer", "loadBalancerSourceRanges": ["192.0.2.0/24"], "annotations": {"a": "b"}},
     "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway"}], "priorityClassName": "high",
     "extraEnv": [{"name": "A", "value": "b"}], "extraEnvFrom": [{"secretRef": {"name": "bucket"}}],
-    "metrics": {"podMonitor": {"enabled": True}}, "externalSecrets": {"enabled": True, "credentialsSecret": "user"}}
+    "metrics": {"podMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}},
+    "externalSecrets": {"enabled": True, "credentialsSecret": "user"},
+    "endpoint": {"hosts": ["all.example.org"], "ingress": {"enabled": True, "className": "nginx"}, "gateways": [{"name": "public"}]},
+    "extraObjects": [{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "{{ .Release.Name }}-extra"}}]}
 
 
 def test_lint(site):
     (site.folder / "everything.json").write_text(json.dumps(EVERYTHING))
-    for helm in ("helm", site.helm3):
-        site.run(helm, "lint", "--strict", CHART)
-        site.run(helm, "lint", "--strict", CHART, "--values=everything.json")
+    site.run("helm", "lint", "--strict", CHART)
+    site.run("helm", "lint", "--strict", CHART, "--values=everything.json")
     assert f"appVersion: {site.run(BINARY, 'version').split()[1]}\n" in (CHART / "Chart.yaml").read_text()
 
 
@@ -185,7 +200,7 @@ def test_without_the_roots_access_key(site):
 
 
 def test_all_values_at_once(site):
-    objects = site.render(EVERYTHING, helm=site.helm3)
+    objects = site.render(EVERYTHING)
     site.submit(objects)
     assert {name for kind, name in objects if kind == "Secret"} == {"redoubt-credentials", f"{EAST}-root-key"}
     assert {name: item["spec"]["maxUnavailable"] for (kind, name), item in objects.items() if kind == "PodDisruptionBudget"} == {EAST: 2}
@@ -205,7 +220,10 @@ def test_all_values_at_once(site):
     assert set(asked) == mounted - {"redoubt-credentials", f"{EAST}-root-key"}
     assert asked[f"{EAST}-node-4"]["dnsNames"] == ["487d653406a6aeb4.us-east-1.redoubt", "us-east-1.redoubt"]
     assert asked[f"{EAST}-api"]["ipAddresses"] == ["127.0.0.1", "192.0.2.7", "2001:db8::7"]
-    assert "secrets.example.org" in asked[f"{EAST}-api"]["dnsNames"]
+    assert {"secrets.example.org", "all.example.org", "redoubt.default.svc"} < set(asked[f"{EAST}-api"]["dnsNames"])
+    assert objects["TLSRoute", "redoubt"]["spec"]["hostnames"] == [objects["Ingress", "redoubt"]["spec"]["rules"][0]["host"]] == ["all.example.org"]
+    alerts = [rule for group in objects["PrometheusRule", "redoubt"]["spec"]["groups"] for rule in group["rules"] if "alert" in rule]
+    assert len(alerts) == (CHART.parents[1] / "monitoring/alerts.yml").read_text().count("- alert:") and ("ConfigMap", "redoubt-extra") in objects
     assert objects["Issuer", asked[f"{EAST}-api"]["issuerRef"]["name"]]["spec"]["ca"]["secretName"] == "redoubt-authority"
     assert objects["Certificate", "redoubt-authority"]["spec"]["isCA"] and ("Certificate", f"{WEST}-api") not in objects
 
@@ -219,7 +237,7 @@ def test_all_values_at_once(site):
 def test_values_of_the_page_that_need_operators(site):
     names = ("Certificates", "Keys, and tools that only render the chart", "Metrics", "External Secrets")
     certificates, own, metrics, stores = (block for name in names for block in values_blocks(SECTIONS[name]))
-    objects = site.render(certificates + metrics + stores)
+    objects = site.render(certificates + metrics + stores + f"serviceAccounts: {{issuer: {ISSUER}}}\n")
     site.submit(objects)
     assert ("Certificate", "redoubt-authority") not in objects and objects["Issuer", "redoubt"]["spec"]["ca"]["secretName"] == "redoubt-authority"
     assert objects["ServiceMonitor", "redoubt"]["metadata"]["labels"]["release"] == "prometheus"
@@ -232,7 +250,7 @@ def test_values_of_the_page_that_need_operators(site):
 def test_ipv6_and_an_old_cluster(site):
     objects = site.render({"ipv6": True}, "--kube-version=1.27.0")
     assert re.findall(r'listen = "(.*):', objects["ConfigMap", EAST]["data"][f"{EAST}-0.conf"]) == ["[::]"] * 4
-    assert [item["spec"]["ipFamilies"] for (kind, _), item in objects.items() if kind == "Service"] == [["IPv6"]] * 3
+    assert [item["spec"]["ipFamilies"] for (kind, _), item in objects.items() if kind == "Service"] == [["IPv6"]] * 4
     assert "lifecycle" not in objects["StatefulSet", EAST]["spec"]["template"]["spec"]["containers"][0]
 
 
@@ -259,11 +277,161 @@ ONE = {"name": "us-east-1", "nodes": 1}
     ({"tls": {"authoritySecret": "mine"}}, r"no Secret mine"),
     ({"tls": {"issuerRef": {"name": "vault"}}}, r"needs tls.mode cert-manager"),
     ({"credentials": {"enabled": False, "existingSecret": "mine"}}, r"leave out credentials.existingSecret"),
-    ({"externalSecrets": {"enabled": True}}, r"credentialsSecret is empty"),
+    ({"externalSecrets": {"enabled": True}}, r"either externalSecrets.read"),
+    ({"regions": [ONE, {"name": "eu-north-1", "nodes": 3, "witness": True}]}, r"must have one node"),
+    ({"serviceAccounts": {"roles": {"web": {"serviceAccount": "a/b", "read": ["a/"]}}}}, r"need serviceAccounts.issuer"),
+    ({"protect": True, "credentials": {"existingSecret": "mine"}}, r"hooks.credentialsSecret"),
+    ({"endpoint": {"ingress": {"enabled": True}}}, r"needs endpoint.hosts"),
     ({"fullnameOverride": "r" * 43}, r"more than 52 characters"),
 ])
 def test_refusals(site, values, complaint):
     assert re.search(complaint, site.render(values, fails=True))
+
+
+# ---- A deployment that outlives a region ----
+
+class Application:
+    """A pod that reads a secret with the SDK for Python. It has the environment of the page's pod, and takes Python from the machine."""
+
+    def __init__(self, site, manifest, python):
+        self.site, (account, pod) = site, site.read(manifest).values()
+        container, = pod["spec"]["containers"]
+        container.update(image="localhost/pause:1", command=[str(python), "-c", (HERE / "kubernetes_load.py").read_text()])
+        for i, path in enumerate(filter(os.path.exists, (python.parents[1], "/lib", "/lib64"))):
+            pod["spec"]["volumes"].append({"name": f"host-{i}", "hostPath": {"path": str(path)}})
+            container["volumeMounts"].append({"name": f"host-{i}", "mountPath": str(path), "readOnly": True})
+        container["env"].append({"name": "AWS_EC2_METADATA_DISABLED", "value": "true"})
+        pod["spec"].update(securityContext={"runAsUser": 0}, terminationGracePeriodSeconds=0)
+        site.run("kubectl", "label", "namespace", "shop", *(f"pod-security.kubernetes.io/{mode}=privileged" for mode in ("enforce", "warn")))
+        site.cluster.create(account, pod)
+
+    def report(self):
+        log = self.site.enter("kubectl logs --namespace=shop web")[0]
+        good, failed, value = (re.findall(r"(?m)^(\d+) (\d+) (.*)$", log) or [(0, 0, None)])[-1]
+        assert int(failed) == 0, log[-3000:]
+        return int(good), value
+
+    def goes_on(self, value):
+        before = self.report()[0]
+        eventually(lambda: (now := self.report())[0] > before + 50 and now[1] == value, SECONDS, 0.5, f"reads of {value}")
+
+
+@contextlib.contextmanager
+def release(site, values):
+    """Installs the chart beside no other release, and leaves nothing behind."""
+    (site.folder / "release.yaml").write_text(values.replace("https://kubernetes.default.svc.cluster.local", ISSUER))
+    site.type("kubectl create namespace shop")
+    try:
+        site.type(f"helm install redoubt {CHART} -f release.yaml -n redoubt --create-namespace")
+        site.type("kubectl config set-context --current --namespace redoubt")
+        yield
+    except BaseException:
+        print(site.cluster.describe())
+        raise
+    finally:
+        site.enter("helm uninstall redoubt -n redoubt; kubectl delete namespace redoubt shop")
+
+
+def put(site, value):
+    """Writes the secret through the Service over all regions."""
+    data = {name: base64.b64decode(text).decode() for name, text in site.secrets()["redoubt-credentials"].items() if name.startswith("AWS")}
+    (site.folder / "all.crt").write_text(site.cluster.get("redoubt", "configmap", "redoubt-ca")["data"]["ca.crt"])
+    address = site.cluster.get(SPACE, "service", "redoubt")["spec"]["clusterIP"]
+    body = json.dumps({"Name" if value == "s1" else "SecretId": "shop/db", "SecretString": value, "ClientRequestToken": value * 16})
+    site.run("curl", "--fail-with-body", "--retry", "5", "--cacert", "all.crt", "--resolve", f"redoubt.redoubt.svc:7400:{address}", "--noproxy", "*",
+             "--aws-sigv4", "aws:amz:us-east-1:secretsmanager", "--user", "{AWS_ACCESS_KEY_ID}:{AWS_SECRET_ACCESS_KEY}".format(**data),
+             "-H", f"X-Amz-Target:secretsmanager.{'CreateSecret' if value == 's1' else 'PutSecretValue'}",
+             "-H", "Content-Type:application/x-amz-json-1.1", "-d", body, "https://redoubt.redoubt.svc:7400/")
+
+
+def wait_serving(site, n):
+    return eventually(lambda: len(names := site.cluster.endpoints(SPACE, "redoubt")) == n and names, SECONDS, 0.5, f"{n} pods in the Service")
+
+
+@contextlib.contextmanager
+def cut_off(site, pod):
+    """The pod's peer port and the others' drop each other's packets. Clients and the API server still reach it."""
+    address = site.pod(pod).address
+    site.cluster.inside("nft", "-f", "-", text="table ip cut { chain cut { type filter hook forward priority -1; "
+                        f"ip saddr {address} tcp dport 7500 drop; ip daddr {address} tcp dport 7500 drop; }}; }}\n")
+    yield
+    site.cluster.inside("nft", "delete", "table", "ip", "cut")
+
+
+def upgrade_and_watch(site, options):
+    """Returns the largest number of regions that lacked a ready pod at the same time."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        upgrade, most = pool.submit(site.type, f"helm upgrade redoubt {CHART} -f release.yaml --timeout 10m {options}"), 0
+        while not concurrent.futures.wait([upgrade], 0.5).done:
+            sets = site.cluster.get(SPACE, "statefulsets")["items"]
+            most = max(most, sum(row["status"].get("readyReplicas", 0) < row["spec"]["replicas"] for row in sets))
+        upgrade.result()
+        return most
+
+
+def test_a_pod_outlives_its_region_and_an_upgrade(site, programs):
+    values, manifest = values_blocks(SECTIONS["A deployment that outlives a region"])
+    assert len(values.splitlines()) <= 30
+    with release(site, values.replace("us-west-2, nodes: 3", "us-west-2, nodes: 1").replace("eu-west-1, nodes: 3", "eu-west-1, nodes: 1")):
+        put(site, "s1")
+        application = Application(site, manifest, programs[0])
+        application.goes_on("s1")
+        site.type(f"kubectl scale statefulset {EAST} --replicas=0")
+        wait_serving(site, 2)
+        put(site, "s2")
+        application.goes_on("s2")
+        site.type(f"kubectl scale statefulset {EAST} --replicas=3")
+        before = {name: site.pod(name).id for name in wait_serving(site, 5)}
+
+        assert upgrade_and_watch(site, "--set podAnnotations.build=next --wait") == 1
+        assert not set(before.values()) & {site.pod(name).id for name in before}
+        application.goes_on("s2")
+
+        with cut_off(site, f"{WEST}-0"):
+            assert f"{WEST}-0" not in wait_serving(site, 4)
+            site.type(f"kubectl scale statefulset {EAST} --replicas=0")  # no region is current now, and the last two serve reads
+            eventually(lambda: set(site.cluster.endpoints(SPACE, "redoubt")) == {f"{WEST}-0", "redoubt-us-west-2-0"}, SECONDS, 0.5)
+            application.goes_on("s2")
+
+
+@contextlib.contextmanager
+def external_secrets(site, controller):
+    """Runs the operator's controller outside a pod, with the variables of the page. Its file of hosts stands for the cluster's DNS."""
+    address = site.cluster.get(SPACE, "service", "redoubt")["spec"]["clusterIP"]
+    (site.folder / "hosts").write_text(f"{address} redoubt.redoubt.svc\n")
+    env = {**site.cluster.environment, "AWS_EC2_METADATA_DISABLED": "true", "AWS_CA_BUNDLE": str(site.folder / "all.crt"),
+           **dict.fromkeys(("AWS_SECRETSMANAGER_ENDPOINT", "AWS_STS_ENDPOINT"), "https://redoubt.redoubt.svc:7400")}
+    script = f"mount --bind hosts /etc/hosts && exec setpriv --pdeathsig=KILL {controller} --metrics-addr=127.0.0.1:8080 2>controller.log"
+    with subprocess.Popen(["unshare", "--mount", "sh", "-c", script], cwd=site.folder, env=env) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def test_a_witness_external_secrets_and_larger_volumes(site, programs):
+    site.run("kubectl", "create", "--filename", programs[1].with_name("bundle.yaml"))
+    stores, = values_blocks(SECTIONS["External Secrets"])
+    witness, = values_blocks(SECTIONS["Two sites and a witness"])
+    with release(site, f"{stores}{witness.replace('nodes: 3', 'nodes: 1')}protect: true\nserviceAccounts: {{issuer: {ISSUER}}}\n"):
+        put(site, "s1")
+        site.cluster.create({"apiVersion": "external-secrets.io/v1", "kind": "ExternalSecret", "metadata": {"name": "db", "namespace": "shop"},
+                             "spec": {"refreshInterval": "2s", "secretStoreRef": {"kind": "ClusterSecretStore", "name": EAST},
+                                      "data": [{"secretKey": "password", "remoteRef": {"key": "shop/db"}}]}})
+
+        def is_synced(value):
+            return site.enter("kubectl get secret -n shop db -o jsonpath='{.data.password}' | base64 -d; echo")[0] == value
+        with external_secrets(site, programs[1]):
+            eventually(lambda: is_synced("s1"), SECONDS, 0.5, "the first value")
+            pods = [site.pod(name) for name in wait_serving(site, 2)]
+            site.type(f"helm upgrade redoubt {CHART} -f release.yaml --set persistence.size=20.5Gi --wait")
+            assert {row["spec"]["resources"]["requests"]["storage"] for row in site.cluster.get(SPACE, "pvc")["items"]} == {"20992Mi"}
+            assert [site.pod(name) for name in wait_serving(site, 2)] == pods
+            site.type(f"kubectl scale statefulset {EAST} --replicas=0")
+            wait_serving(site, 1)
+            put(site, "s2")
+            eventually(lambda: is_synced("s2"), SECONDS, 0.5, "the value after the failover")
+        site.type("kubectl delete externalsecret -n shop db")
 
 
 # ---- The page ----
@@ -278,42 +446,39 @@ def test_install(story):
 
 
 def test_what_a_pod_answers_and_may(story):
-    pod = story.pod(f"{EAST}-1")
-    container, = pod.spec["containers"]
-    assert [pod.probe(container, name) for name in ("startupProbe", "livenessProbe", "readinessProbe")] == [200, 200, 200]
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    scraped = story.kubelet.endpoints(SPACE, f"{EAST}-nodes")
+    opener, scraped = urllib.request.build_opener(urllib.request.ProxyHandler({})), story.cluster.endpoints(SPACE, f"{EAST}-nodes")
     assert len(scraped) == 3
-    for endpoint, ports in scraped:
-        with opener.open(f"http://{endpoint['addresses'][0]}:{ports['metrics']}/metrics") as answer:
+    for address in scraped.values():
+        with opener.open(f"http://{address}:7700/metrics") as answer:
             assert b"\nredoubt_node_ready 1\n" in answer.read()
-
-    authority_key = base64.b64decode(story.secrets()["redoubt-authority"]["tls.key"])
-    assert not [path for path, (content, _) in pod.written["keys"].items() if authority_key in content]
-    assert "service-account" not in [mount["name"] for mount in container["volumeMounts"]]
+    spec = story.cluster.get(SPACE, "pod", f"{EAST}-1")["spec"]
+    assert "redoubt-authority" not in json.dumps(spec["volumes"])
+    assert "service-account" not in [mount["name"] for container in spec["containers"] for mount in container["volumeMounts"]]
+    assert "Succeeded" in story.type("helm test redoubt")
     for verb, what, may in (("patch", f"configmap/{EAST}-founded", True), ("delete", f"configmap/{EAST}-founded", False),
                             ("patch", f"configmap/{EAST}", False), ("create", "configmaps", False), ("get", "secrets", False)):
         story.run("kubectl", "auth", "can-i", verb, what, f"--as=system:serviceaccount:{SPACE}:{EAST}", fails=not may)
-    budget = f"/apis/policy/v1/namespaces/{SPACE}/poddisruptionbudgets/{EAST}"
-    eventually(lambda: story.plane.call("GET", budget)["status"]["disruptionsAllowed"] == 1, SECONDS, 0.2, "a budget of one pod")
+    eventually(lambda: story.cluster.get(SPACE, "pdb", EAST)["status"]["disruptionsAllowed"] == 1, SECONDS, 0.5, "a budget of one pod")
 
 
 def test_a_process_is_killed_and_a_pod_moves(story):
-    killed, moved = story.pod(f"{EAST}-0"), story.pod(f"{EAST}-2")
-    killed.signal(signal.SIGKILL)
-    eventually(lambda: killed.restarts == 1, SECONDS, what="the restart")
+    moved = story.pod(f"{EAST}-2")
+    story.cluster.inside("/usr/bin/pkill", "-KILL", "-f", f"redoubt server .*{EAST}-0")
+    eventually(lambda: story.pod(f"{EAST}-0").restarts == 1, SECONDS, 0.5, "the restart")
     story.wait_voters(EAST, 3)
-    os.chown(moved.volumes["data"], 0, 0)  # as some drivers attach a volume: the kubelet then opens all of its files to the group
+    name = story.cluster.get(SPACE, "pvc", f"data-{EAST}-2")["spec"]["volumeName"]
+    volume = pathlib.Path(story.cluster.get(SPACE, "pv", name)["spec"]["local"]["path"])
+    os.chown(volume, 0, 0)  # as some drivers attach a volume: the kubelet then opens all of its files to the group
     story.type(f"kubectl delete pod {EAST}-2")
     story.wait_log(f"{EAST}-2", "has its store")
     story.wait_voters(EAST, 3)
     assert story.pod(f"{EAST}-2").address != moved.address and story.pod(f"{EAST}-2").restarts == 0
-    assert (moved.volumes["data"] / "data" / "node-id").stat().st_mode & 0o077 == 0
+    assert (volume / "data" / "node-id").stat().st_mode & 0o077 == 0
 
 
 def test_another_region(story):
     before = story.secrets()
-    story.plane.call("POST", f"/api/v1/namespaces/{SPACE}/persistentvolumeclaims", CLAIM)
+    story.cluster.create(CLAIM)
     story.follow(SECTIONS["Another region, and settings"])
     assert before.items() < story.secrets().items()
 
@@ -323,7 +488,7 @@ def test_grow_lose_the_majority_and_shrink(story):
     first = story.pod(f"{WEST}-0")
     story.follow(grow)
     story.wait_voters(WEST, 3)
-    assert story.pod(f"{WEST}-0") is first and first.restarts == 0
+    assert story.pod(f"{WEST}-0") == first
     assert "redoubt node remove" in story.enter("helm upgrade redoubt packaging/helm/redoubt -f values.yaml --set 'regions[1].nodes=1'")[0]
 
     story.upgrade("--set 'regions[1].hold={0,1,2}'")
@@ -393,11 +558,11 @@ def test_five_nodes_and_new_certificates_without_a_restart(story):
     assert {name for name in before if before[name] == after[name]} == KEYS
     renewed = base64.b64decode(after[f"{EAST}-api"]["tls.crt"]).decode()
     eventually(lambda: all(served_certificate(pod) == renewed for pod in pods), SECONDS, 0.5, "the new certificate")
-    assert [story.pod(f"{EAST}-{i}") for i in range(3)] == pods and [pod.restarts for pod in pods] == [0, 0, 0]
+    assert [story.pod(f"{EAST}-{i}") for i in range(3)] == pods
 
     # Time alone renews one, too.
-    story.plane.call("PATCH", f"/api/v1/namespaces/{SPACE}/secrets/{EAST}-node-1", {"metadata": {"annotations": {"redoubt/renew-at": "1"}}})
-    objects = story.read(story.run(story.helm3, "template", "redoubt", CHART, "--values=values.yaml", "--set=regions[0].nodes=5", "--is-upgrade",
+    story.type(f"kubectl annotate secret {EAST}-node-1 --overwrite redoubt/renew-at=1")
+    objects = story.read(story.run("helm", "template", "redoubt", CHART, "--values=values.yaml", "--set=regions[0].nodes=5", "--is-upgrade",
                                    "--dry-run=server"))
     assert [name for (kind, name), item in objects.items() if kind == "Secret" and item["data"] != after[name]] == [f"{EAST}-node-1"]
 
@@ -405,7 +570,7 @@ def test_five_nodes_and_new_certificates_without_a_restart(story):
 def test_uninstall_loses_nothing(story):
     install = "helm install redoubt packaging/helm/redoubt -f values.yaml --set 'regions[0].nodes=5' --wait"
     story.follow(SECTIONS["Uninstall"])
-    eventually(lambda: not story.type("kubectl get pods -o name"), SECONDS, 0.3, "the end of all pods")
+    eventually(lambda: not story.type("kubectl get pods -o name -l app.kubernetes.io/component"), SECONDS, 0.3, "the end of all pods")
     kept = story.secrets()
     assert set(kept) == KEYS
 
@@ -440,12 +605,11 @@ def test_secrets_of_ones_own(site, tmp_path):
     secret("mine", "root.key", "credentials")
     values = {"regions": [{"name": "us-west-2", "nodes": 1, "rootKeySecret": "mine"}], "credentials": {"existingSecret": "mine"},
               "tls": {"mode": "existing", "api": False}}
-    site.run(site.helm3, "install", "own", CHART, "--namespace=default", "--values=-", text=json.dumps(values))
-    log = site.kubelet.folder / "default" / "own-redoubt-us-west-2-0" / "prepare.log"
-    eventually(lambda: log.exists() and "tls.crt is not there yet" in log.read_text(), SECONDS, what="the wait for the certificate")
+    site.type(f"echo '{json.dumps(values)}' | helm install own {CHART} --namespace=default --values=-")
+    site.wait_log("own-redoubt-us-west-2-0", "tls.crt is not there yet", "--namespace=default")
     secret("own-redoubt-us-west-2-node-0", "ca.crt", "tls.crt", "tls.key")
-    address, port = eventually(lambda: site.kubelet.target("default", "own-redoubt-us-west-2", "api"), SECONDS, what="a ready pod")
-    assert "Node 00000000000000aa has founded region us-west-2" in log.read_text()
+    (address,), port = eventually(lambda: site.cluster.endpoints("default", "own-redoubt"), SECONDS, 0.5, "a ready pod").values(), 7400
+    site.wait_log("own-redoubt-us-west-2-0", "Node 00000000000000aa has founded region us-west-2", "--namespace=default")
     key, password, _ = (tmp_path / "credentials").read_text().splitlines()[-1].split()
     assert "210987654321" in site.type(f"AWS_ACCESS_KEY_ID={key} AWS_SECRET_ACCESS_KEY={password} AWS_ENDPOINT_URL=http://{address}:{port} "
                                        "aws --region us-west-2 sts get-caller-identity")

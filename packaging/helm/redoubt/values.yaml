@@ -3,6 +3,7 @@
 # The regions of this release, each a StatefulSet. A region takes:
 #   name              such as us-east-1
 #   nodes             1, 3 or 5
+#   witness           true: one node that votes, but cannot read a secret. It does not inherit `settings`
 #   rootKeySecret     a Secret of yours with the key root.key; left out: the chart generates one
 #   apiSecret         a TLS Secret of yours for the API, in place of the one that tls.mode makes
 #   apiHosts          further names and IP addresses for the API's certificate
@@ -16,9 +17,42 @@ regions:
     nodes: 3
 
 # Regions elsewhere, with the addresses of their peer listeners: eu-west-1: ["peer.eu.example.org:7500"]
+# The address of a witness begins with witness@.
 peers: {}
 # The region where users, roles and policies change. Empty: the first of `regions`. Needed with `peers`.
 identityHome: ""
+
+# true: after each installation and upgrade, `redoubt protect` puts all secrets and keys of credentials.account into one failover group.
+protect: false
+# The content of a file for `redoubt apply` (docs/apply.md), which is applied after each installation and upgrade.
+apply: {}
+# These two commands and `helm test` call the first region.
+hooks:
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of an administrator. Empty: the key that the chart generates.
+  credentialsSecret: ""
+  # The first region's URL, if its apiSecret lacks the name of its Service.
+  endpoint: ""
+
+# Lets pods sign in with the tokens of their service accounts.
+serviceAccounts:
+  # The cluster's issuer, from `kubectl get --raw /.well-known/openid-configuration`. Empty: no sign-in.
+  issuer: ""
+  # A role for each entry, which may read the secrets with these prefixes: web: {serviceAccount: NAMESPACE/NAME, read: [shop/]}
+  roles: {}
+  # Further entries of [identity] web_providers, such as the issuers of other clusters.
+  otherProviders: []
+
+# The Service over all regions.
+endpoint:
+  service: {type: ClusterIP, port: 7400, annotations: {}, loadBalancerSourceRanges: []}
+  # true: a pod leaves the Service while it is behind and another pod is current. The pods then need rights to pods; see rbac.yaml.
+  preferCurrent: true
+  # Its names outside the cluster. They go into every API certificate, the Ingress and the route.
+  hosts: []
+  # tlsSecret is for tls.api false, where the controller ends TLS.
+  ingress: {enabled: false, className: "", annotations: {}, tlsSecret: ""}
+  # The parentRefs of a TLSRoute, or with tls.api false of an HTTPRoute: [{name: public, namespace: gateways}]
+  gateways: []
 
 image:
   repository: redoubt
@@ -49,7 +83,7 @@ tls:
 # Further settings of redoubt.conf (docs/configuration.md), by section: {backup: {target: "s3://bucket/prefix"}}
 settings: {}
 
-# The API, on the pods that are ready.
+# The API of one region, on the pods that are ready.
 service:
   type: ClusterIP
   port: 7400
@@ -102,7 +136,7 @@ livenessProbe: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
 readinessProbe: {periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2}
 # A new pod must run this long before it counts as ready and an update goes on to the next pod.
 minReadySeconds: 5
-# true: upgrade even if that restarts a pod while another pod of its region is down. Set it for a single upgrade only.
+# true: upgrade even if that restarts a pod while another pod or region is down. Set it for a single upgrade only.
 restartDegraded: false
 # A pod that is deleted serves so long, until Services have dropped it. Kubernetes 1.30 and newer.
 preStopSeconds: 5
@@ -111,21 +145,27 @@ metrics:
   # For the Prometheus Operator. Choose one of the two.
   serviceMonitor: {enabled: false, interval: 15s, labels: {}}
   podMonitor: {enabled: false, interval: 15s, labels: {}}
+  # The alerts of docs/monitoring.md.
+  prometheusRule: {enabled: false, labels: {}}
 
 # A store of the External Secrets Operator for each region.
 externalSecrets:
   enabled: false
   kind: SecretStore  # or ClusterSecretStore
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the user that the operator acts as.
+  # The prefixes of the secrets that the operator may read, with a service account's token. This needs serviceAccounts.issuer.
+  read: []
+  # Or else a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the user that the operator acts as.
   credentialsSecret: ""
   # ClusterSecretStore: the namespaces that may use it. Empty: all.
   namespaces: []
 
-# For files that settings name, and for the key of a bucket. Both containers get them.
+# For files that settings name, and for the key of a bucket. The server and its init container get them.
 extraEnv: []
 extraEnvFrom: []
 extraVolumes: []
 extraVolumeMounts: []
+# Further manifests, as objects or texts. They may use Helm's templates.
+extraObjects: []
 
 fullnameOverride: ""
 clusterDomain: cluster.local

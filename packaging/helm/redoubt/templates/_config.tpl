@@ -20,24 +20,32 @@
 
 {{- $peers := dict -}}
 {{- range (include "redoubt.regions" .top | fromJson).list -}}
-{{- if ne .name $region.name -}}
-{{- $_ := set $peers .name (printf "%s-peer.%s.svc.%s:%d" .set $.top.Release.Namespace $values.clusterDomain (int .peerService.port)) -}}
+{{- if and (ne .name $region.name) (not (and .witness $region.witness)) -}}
+{{- $_ := set $peers .name (printf "%s%s-peer.%s.svc.%s:%d" (empty .witness | ternary "" "witness@") .set $.top.Release.Namespace $values.clusterDomain (int .peerService.port)) -}}
 {{- end -}}
 {{- end -}}
 {{- range $name, $addresses := $values.peers -}}
+{{- if not (and $region.witness (hasPrefix "witness@" (first $addresses))) -}}
 {{- $_ := set $peers $name (join "," $addresses) -}}
+{{- end -}}
 {{- end -}}
 
 {{- $sections := dict
       "node" (dict "region" $region.name "data" "/var/lib/redoubt/data")
       "api" $api
-      "identity" (dict "home" ($values.identityHome | default (first $values.regions).name))
+      "identity" (dict "home" (include "redoubt.home" .top))
       "keys" (dict "root_key" "/run/redoubt/root.key")
       "peer" (dict "renew" false "listen" (printf "%s:7500" $any) "address" (printf "%s:7500" $host)
                    "ca" (printf "%s/ca.crt" $own) "cert" (printf "%s/tls.crt" $own) "key" (printf "%s/tls.key" $own))
       "raft" (dict "listen" (printf "%s:7600" $any) "address" (printf "%s:7600" $host) "join_by_certificate" true)
       "metrics" (dict "listen" (printf "%s:7700" $any) "allow_plain" true)
       "peers" $peers -}}
+{{- if $region.witness -}}
+{{- $_ := set $sections.node "witness" true -}}
+{{- $sections = omit $sections "api" "identity" -}}
+{{- else if include "redoubt.issuer" .top -}}
+{{- $_ := set $sections.identity "web_providers" "/etc/redoubt/providers.json" -}}
+{{- end -}}
 
 {{- range $section, $settings := $region.settings -}}
 {{- $into := get $sections $section | default dict -}}

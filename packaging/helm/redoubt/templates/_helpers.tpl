@@ -10,12 +10,40 @@
 {{- $shared := pick .Values "settings" "service" "peerService" "persistence" "resources" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "podAnnotations" "podLabels" "serviceAccountAnnotations" -}}
 {{- range .Values.regions -}}
 {{- $set := printf "%s-%s" (include "redoubt.fullname" $) .name -}}
-{{- $region := mergeOverwrite (dict "nodeSecretPrefix" (printf "%s-node" $set)) (deepCopy $shared) (deepCopy .) -}}
+{{- $inherited := empty .witness | ternary $shared (omit $shared "settings" | merge (dict "settings" dict)) -}}
+{{- $region := mergeOverwrite (dict "nodeSecretPrefix" (printf "%s-node" $set)) (deepCopy $inherited) (deepCopy .) -}}
 {{- $_ := set $region "set" $set -}}
 {{- $_ := set $region "domain" (printf "%s-nodes.%s.svc.%s" $set $.Release.Namespace $.Values.clusterDomain) -}}
 {{- $list = append $list $region -}}
 {{- end -}}
 {{- dict "list" $list | toJson -}}
+{{- end -}}
+
+{{/* The regions that are not witnesses, in the same form. */}}
+{{- define "redoubt.sites" -}}
+{{- $list := list -}}
+{{- range (include "redoubt.regions" . | fromJson).list }}{{ if not .witness }}{{ $list = append $list . }}{{ end }}{{ end -}}
+{{- dict "list" $list | toJson -}}
+{{- end -}}
+
+{{- define "redoubt.home" -}}
+{{- .Values.identityHome | default (first (include "redoubt.sites" . | fromJson).list | default dict).name -}}
+{{- end -}}
+
+{{/* The value `endpoint` as JSON, with its defaults. `helm upgrade --reuse-values` from a former chart lacks them. */}}
+{{- define "redoubt.endpointValues" -}}
+{{- $defaults := dict "hosts" list "preferCurrent" true "service" (dict "type" "ClusterIP" "port" 7400) -}}
+{{- mergeOverwrite $defaults (.Values.endpoint | default dict | deepCopy) | toJson -}}
+{{- end -}}
+
+{{/* Not empty if the pods say by labels whether they are current. With one site, clients have no choice. */}}
+{{- define "redoubt.prefersCurrent" -}}
+{{- if and (include "redoubt.endpointValues" . | fromJson).preferCurrent (gt (len (include "redoubt.sites" . | fromJson).list) 1) }}true{{ end -}}
+{{- end -}}
+
+{{- define "redoubt.commonEndpoint" -}}
+{{- $service := (include "redoubt.endpointValues" . | fromJson).service -}}
+{{- include "redoubt.endpoint" (dict "top" . "region" (dict "set" (include "redoubt.fullname" .) "service" $service)) -}}
 {{- end -}}
 
 {{- define "redoubt.labels" -}}
@@ -64,13 +92,17 @@ A node's id ends with the number of its pod.
 {{- $list := list -}}
 {{- range $i := until (int $region.nodes) -}}
 {{- $node := printf "%s%d.%s.redoubt" (sha256sum $region.name | trunc 15) $i $region.name -}}
-{{- $list = append $list (dict "secret" (printf "%s-%d" $region.nodeSecretPrefix $i) "names" (list $node (printf "%s.redoubt" $region.name)) "addresses" list) -}}
+{{- $list = append $list (dict "secret" (printf "%s-%d" $region.nodeSecretPrefix $i) "names" (list $node (printf "%s%s.redoubt" (empty $region.witness | ternary "" "witness.") $region.name)) "addresses" list) -}}
 {{- end -}}
-{{- if and .top.Values.tls.api (not $region.apiSecret) -}}
-{{- $service := printf "%s.%s" $region.set .top.Release.Namespace -}}
-{{- $names := list $region.set $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .top.Values.clusterDomain) (printf "*.%s" $region.domain) "localhost" -}}
+{{- if and .top.Values.tls.api (not $region.apiSecret) (not $region.witness) -}}
+{{- $names := list -}}
+{{- range list $region.set (include "redoubt.fullname" .top) -}}
+{{- $service := printf "%s.%s" . $.top.Release.Namespace -}}
+{{- $names = concat $names (list . $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service $.top.Values.clusterDomain)) -}}
+{{- end -}}
+{{- $names = concat $names (list (printf "*.%s" $region.domain) "localhost") -}}
 {{- $addresses := list "127.0.0.1" -}}
-{{- range $region.apiHosts -}}
+{{- range concat ($region.apiHosts | default list) (include "redoubt.endpointValues" .top | fromJson).hosts -}}
 {{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $names = append $names . }}{{ end -}}
 {{- end -}}
 {{- $list = append $list (dict "secret" (printf "%s-api" $region.set) "names" $names "addresses" $addresses) -}}

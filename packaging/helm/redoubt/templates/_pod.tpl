@@ -1,13 +1,9 @@
 {{/* Both containers share these settings. The pod's name chooses its configuration, for `kubectl exec` too. */}}
 {{- define "redoubt.container" -}}
 {{- with .top.Values -}}
-image: {{ printf "%s%s" .image.repository (empty .image.digest | ternary (printf ":%s" (.image.tag | default $.top.Chart.AppVersion)) (printf "@%s" .image.digest)) | quote }}
-imagePullPolicy: {{ .image.pullPolicy }}
-securityContext:
-  {{- toYaml .securityContext | nindent 2 }}
+{{ include "redoubt.image" $ }}
 resources:
   {{- toYaml $.region.resources | nindent 2 }}
-terminationMessagePolicy: FallbackToLogsOnError
 {{- with .extraEnvFrom }}
 envFrom:
   {{- toYaml . | nindent 2 }}
@@ -37,6 +33,7 @@ volumeMounts:
 {{- $both := . }}
 {{- $selector := include "redoubt.selector" $both }}
 {{- $others := dict "matchLabels" (fromYaml $selector) }}
+{{- $hasLabels := and (not $region.witness) (not (empty (include "redoubt.prefersCurrent" $top))) }}
 {{- $nodes := list }}
 {{- range until 5 }}
 {{- $nodes = append $nodes (printf "%s-%d.%s:7500" $region.set . $region.domain) }}
@@ -44,9 +41,12 @@ volumeMounts:
 {{- with $region -}}
 metadata:
   labels:
-    {{- merge (fromYaml $selector) .podLabels | toYaml | nindent 4 }}
+    {{- /* The container `label` changes the last two. */}}
+    {{- $labels := $hasLabels | ternary (dict "redoubt/current" "false" "redoubt/serves" "true") dict }}
+    {{- merge (fromYaml $selector) $labels .podLabels | toYaml | nindent 4 }}
   annotations:
-    {{- $checksum := include "redoubt.config" (dict "top" $top "region" . "number" 0) | sha256sum }}
+    {{- $checksum := include "redoubt.config" (dict "top" $top "region" . "number" 0) }}
+    {{- $checksum = print $checksum (omit ($top.Values.serviceAccounts | default dict) "roles" | toJson) | sha256sum }}
     {{- merge (dict "checksum/config" $checksum "kubectl.kubernetes.io/default-container" "redoubt") .podAnnotations | toYaml | nindent 4 }}
 spec:
   serviceAccountName: {{ .set }}
@@ -106,7 +106,9 @@ spec:
     - name: redoubt
       args: [server, --config=$(REDOUBT_CONFIG)]
       ports:
+        {{- if not .witness }}
         - {name: api, containerPort: 7400}
+        {{- end }}
         - {name: peer, containerPort: 7500}
         - {name: raft, containerPort: 7600}
         - {name: metrics, containerPort: 7700}
@@ -121,6 +123,19 @@ spec:
         preStop: {sleep: {seconds: {{ $top.Values.preStopSeconds }}}}
       {{- end }}
       {{- include "redoubt.container" $both | nindent 6 }}
+        {{- if and (include "redoubt.issuer" $top) (not .witness) }}
+        - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+        {{- end }}
+    {{- if $hasLabels }}
+    {{- $url := printf "--url=http://%s:7700/readyz?current" ($top.Values.ipv6 | ternary "[::1]" "127.0.0.1") }}
+    {{- $words := list "node" "label" "--pod=$(POD_NAME)" (printf "--release=%s" $top.Release.Name) $url }}
+    - {{ include "redoubt.command" (dict "top" $top "name" "label" "args" $words) | indent 6 | trim }}
+      env:
+        - name: POD_NAME
+          valueFrom: {fieldRef: {fieldPath: metadata.name}}
+      volumeMounts:
+        - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+    {{- end }}
   volumes:
     - name: config
       configMap: {name: {{ .set }}}
@@ -129,7 +144,7 @@ spec:
       projected:
         defaultMode: 288  # 0440
         sources:
-          {{- if include "redoubt.hasCredentials" $top }}
+          {{- if and (include "redoubt.hasCredentials" $top) (not .witness) }}
           - secret:
               name: {{ include "redoubt.credentialsSecret" $top }}
               items: [{key: credentials, path: credentials}]
@@ -139,7 +154,7 @@ spec:
               name: {{ .rootKeySecret | default (printf "%s-root-key" .set) }}
               items: [{key: root.key, path: root.key}]
           {{- end }}
-          {{- if $top.Values.tls.api }}
+          {{- if and $top.Values.tls.api (not .witness) }}
           - secret:
               name: {{ .apiSecret | default (printf "%s-api" .set) }}
               items: [{key: tls.crt, path: api/tls.crt}, {key: tls.key, path: api/tls.key}]

@@ -11,8 +11,11 @@
   {{- if gt (len (printf "%s-0.%s" .set .domain)) 118 }}
     {{- fail (printf "The host name %s-0.%s has more than 118 characters. Set a shorter fullnameOverride." .set .domain) }}
   {{- end }}
-  {{- if and (eq $.Values.tls.mode "existing") $.Values.tls.api (not .apiSecret) }}
+  {{- if and (eq $.Values.tls.mode "existing") $.Values.tls.api (not .apiSecret) (not .witness) }}
     {{- fail (printf "Region %s has no apiSecret. With tls.mode existing, name the TLS Secret of its API." .name) }}
+  {{- end }}
+  {{- if and .witness (or (ne (int .nodes) 1) (eq .name (include "redoubt.home" $))) }}
+    {{- fail (printf "The witness %s must have one node, and cannot be identityHome." .name) }}
   {{- end }}
   {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace .set }}
     {{- if and (gt (int .spec.replicas) (int $region.nodes)) (not $region.shrink) }}
@@ -20,6 +23,10 @@
     {{- end }}
     {{- $pod := include "redoubt.pod" (dict "top" $ "region" $region) }}
     {{- $restarts := ne (sha256sum $pod) (dig "metadata" "annotations" "checksum/pod" "" .) }}
+    {{- $size := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
+    {{- if and $restarts (not (has $region.persistence.size (list $size (dig "metadata" "annotations" "redoubt/size" "" .)))) }}
+      {{- fail (printf "This upgrade would both restart the pods of %s and resize their volumes from %s. Change persistence.size in an upgrade of its own." $region.name $size) }}
+    {{- end }}
     {{- if and $restarts (lt (int (dig "status" "readyReplicas" 0 .)) (int .spec.replicas)) (not $.Values.restartDegraded) }}
       {{- /* Kubernetes replaces the pods from the highest number down. That is safe if it reaches every pod that is down before a ready one. */}}
       {{- $down := list }}
@@ -48,8 +55,19 @@
   {{- if and .credentials.existingSecret (not (dig "enabled" true .credentials)) }}
     {{- fail "With credentials.enabled false, leave out credentials.existingSecret, and set credentials.account to the account of its key." }}
   {{- end }}
-  {{- if and .externalSecrets.enabled (not .externalSecrets.credentialsSecret) }}
-    {{- fail "externalSecrets.credentialsSecret is empty. Name the Secret with the access key of a user for the operator." }}
+  {{- if and .externalSecrets.enabled (eq (empty .externalSecrets.credentialsSecret) (empty .externalSecrets.read)) }}
+    {{- fail "Set either externalSecrets.read, or credentialsSecret to the Secret with the access key of a user for the operator." }}
+  {{- end }}
+  {{- if and (include "redoubt.roles" $ | fromJson) (not (include "redoubt.issuer" $)) }}
+    {{- fail "Roles for service accounts need serviceAccounts.issuer. `kubectl get --raw /.well-known/openid-configuration` shows it." }}
+  {{- end }}
+  {{- $hasKey := or (dig "hooks" "credentialsSecret" "" .AsMap) (and (include "redoubt.hasCredentials" $) (not .credentials.existingSecret)) }}
+  {{- if and (or .protect (include "redoubt.declarations" $ | fromJson)) (not $hasKey) }}
+    {{- fail "protect, apply and roles need an administrator's access key. Name its Secret in hooks.credentialsSecret." }}
+  {{- end }}
+  {{- $endpoint := include "redoubt.endpointValues" $ | fromJson }}
+  {{- if and (or $endpoint.gateways (dig "ingress" "enabled" false $endpoint)) (not $endpoint.hosts) }}
+    {{- fail "An Ingress or a route needs endpoint.hosts." }}
   {{- end }}
   {{- if and .metrics.serviceMonitor.enabled .metrics.podMonitor.enabled }}
     {{- fail "metrics.serviceMonitor and metrics.podMonitor would scrape each node twice. Enable one of them." }}

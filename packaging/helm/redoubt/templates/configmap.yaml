@@ -10,6 +10,12 @@ data:
   {{ $region.set }}-{{ $i }}.conf: |
     {{- include "redoubt.config" (dict "top" $ "region" $region "number" $i) | trim | nindent 4 }}
   {{- end }}
+  {{- with include "redoubt.issuer" $ }}
+  {{- $files := "/var/run/secrets/kubernetes.io/serviceaccount" }}
+  {{- $provider := dict "issuer" . "account" $.Values.credentials.account "audiences" (list "sts.amazonaws.com")
+                        "keys" "https://kubernetes.default.svc/openid/v1/jwks" "ca" (print $files "/ca.crt") "bearer_token_file" (print $files "/token") }}
+  providers.json: {{ dict "providers" (prepend ($.Values.serviceAccounts.otherProviders | default list) $provider) | toJson | quote }}
+  {{- end }}
   {{- range uniq (.hold | default list) }}
   {{ $region.set }}-{{ . }}.hold: ""
   {{- end }}

@@ -23,3 +23,16 @@ spec:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
 {{- end }}
 {{- end }}
+{{- with .Values.metrics.prometheusRule }}
+{{- if .enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ include "redoubt.fullname" $ }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels:
+    {{- merge (include "redoubt.labels" $ | fromYaml) .labels | toYaml | nindent 4 }}
+spec: {{ $.Files.Get "files/alerts.yml" | fromYaml | toJson }}
+{{- end }}
+{{- end }}

@@ -1,5 +1,6 @@
-{{/* The init container of a region's first pod records that it has founded the region. It may write that one ConfigMap and nothing else. */}}
-{{- range (include "redoubt.regions" . | fromJson).list }}
+{{/* The init container of a region's first pod records that it has founded the region. It may write that one ConfigMap.
+The container `label` changes the labels of its own pod, and looks at those of the others. */}}
+{{- range $region := (include "redoubt.regions" . | fromJson).list }}
 {{- $metadata := include "redoubt.metadata" (dict "top" $ "region" . "name" .set) }}
 ---
 apiVersion: v1
@@ -20,6 +21,10 @@ rules:
     resources: [configmaps]
     resourceNames: [{{ .set }}-founded]
     verbs: [create, patch]
+  {{- if and (include "redoubt.prefersCurrent" $) (not .witness) }}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods], verbs: [patch], resourceNames: [{{ range until 5 }}{{ $region.set }}-{{ . }}, {{ end }}]}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -2,7 +2,18 @@
 {{- $values := .Values.externalSecrets }}
 {{- $isCluster := eq $values.kind "ClusterSecretStore" }}
 {{- if $values.enabled }}
-{{- range (include "redoubt.regions" . | fromJson).list }}
+{{- $account := printf "%s-external-secrets" (include "redoubt.fullname" .) }}
+{{- if $values.read }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "redoubt.metadata" (dict "top" . "name" $account) | nindent 2 }}
+  annotations:
+    eks.amazonaws.com/role-arn: arn:aws:iam::{{ .Values.credentials.account }}:role/external-secrets
+automountServiceAccountToken: false
+{{- end }}
+{{- range (include "redoubt.sites" . | fromJson).list }}
 ---
 apiVersion: external-secrets.io/v1
 kind: {{ $values.kind }}
@@ -19,6 +30,10 @@ spec:
       service: SecretsManager
       region: {{ .name }}
       auth:
+        {{- if $values.read }}
+        jwt:
+          serviceAccountRef: {{ $isCluster | ternary (dict "namespace" $.Release.Namespace) dict | merge (dict "name" $account) | toJson }}
+        {{- else }}
         secretRef:
           {{- range $field, $key := dict "accessKeyIDSecretRef" "AWS_ACCESS_KEY_ID" "secretAccessKeySecretRef" "AWS_SECRET_ACCESS_KEY" }}
           {{ $field }}:
@@ -28,5 +43,6 @@ spec:
             namespace: {{ $.Release.Namespace | quote }}
             {{- end }}
           {{- end }}
+        {{- end }}
 {{- end }}
 {{- end }}

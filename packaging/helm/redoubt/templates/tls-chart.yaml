@@ -12,6 +12,18 @@
   {{- if not .Values.tls.authoritySecret }}
     {{- include "redoubt.keptSecret" (dict "top" . "name" $name "type" "kubernetes.io/tls" "data" $authority) }}
   {{- end }}
+  {{- /* Clients need the authority's certificate in their own namespaces. */}}
+  {{- $spaces := list .Release.Namespace }}
+  {{- range include "redoubt.roles" . | fromJson }}{{ $spaces = append $spaces (splitList "/" .serviceAccount | first) }}{{ end }}
+  {{- range uniq $spaces }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "redoubt.metadata" (dict "top" $ "name" (printf "%s-ca" (include "redoubt.fullname" $))) | fromYaml | merge (dict "namespace" .) | toYaml | nindent 2 }}
+data:
+  ca.crt: {{ get $authority "ca.crt" | default (get $authority "tls.crt") | b64dec | quote }}
+  {{- end }}
   {{- $signer := buildCustomCert (get $authority "tls.crt") (get $authority "tls.key") }}
   {{- $days := int .Values.tls.days }}
   {{- $now := now | unixEpoch | int64 }}
