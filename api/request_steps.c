@@ -194,10 +194,15 @@ static enum errc check_signature(struct request *request, const struct sigv4_req
                                     .keyring = service->keyring,
                                     .cache = service->signing_cache,
                                     .clock_shift_ms = world_shift_ms(service->world)};
-    const enum errc code = authenticate_caller(&signers, aws_services[request->wire.service].name,
-                                               view, claim, request->origin.taken_ms,
-                                               &request->arena, &request->caller, &request->err);
+    enum errc code = authenticate_caller(&signers, aws_services[request->wire.service].name, view,
+                                         claim, request->origin.taken_ms, &request->arena,
+                                         &request->caller, &request->err);
 
+    if (code != OK && service->test != NULL) {
+        code = authenticate_made_up(&signers, atomic_load(&service->test->takes_any_key),
+                                    aws_services[request->wire.service].name, claim,
+                                    &request->arena, &request->caller, &request->err);
+    }
     if (code == OK && request->caller->revision != 0 && !request->caller->is_temporary) {
         used_keys_note(service->used_keys, request->caller->access_key_id, request->wire.service,
                        request->now_ms);

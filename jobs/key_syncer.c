@@ -5,6 +5,7 @@
 #include "api/peer/key_changes.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "net/test_controls.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -38,6 +39,7 @@ struct key_syncer {
     struct job *job;
     struct partner partners[METRIC_PLACES_KEY_REGION]; /* in the order of the metric's labels */
     size_t n_partners;
+    int64_t n_deleted_keys; /* see struct test_controls */
     /* The remaining members belong to the current turn. */
     struct kms_site site;
     struct arena arena;
@@ -358,6 +360,7 @@ static void publish_failure(const struct partner *partner, unsigned place, uint6
 static void end_turn(struct key_syncer *syncer) {
     const uint64_t now_ms = world_mono_ms(syncer->service->world);
     const uint64_t rest_ms = (now_ms - syncer->began_ms) * REST_FACTOR;
+    bool has_compared_all = syncer->is_at_end;
 
     for (size_t i = 0; i < syncer->n_partners; i++) {
         struct partner *partner = &syncer->partners[i];
@@ -370,17 +373,33 @@ static void end_turn(struct key_syncer *syncer) {
                 partner->is_failing = false;
             }
         }
+        has_compared_all = has_compared_all && (!partner->is_needed || partner->compare_ms != 0);
         /* A failure also ends when the region is removed or paused, or shares no key any more. */
         partner->is_failing = partner->is_failing && (partner->is_needed || partner->has_failed);
         publish_failure(partner, (unsigned)i, now_ms);
         partner->is_needed = partner->is_used = partner->has_failed = false;
     }
+    if (has_compared_all && syncer->service->due_board != NULL) {
+        atomic_store(&syncer->service->due_board->n_compared_deletions, syncer->n_deleted_keys);
+    }
+}
+
+/* A test does not wait for the regular comparison after a key was deleted. */
+static void note_deletions(struct key_syncer *syncer) {
+    const struct test_controls *test = syncer->service->test;
+    const int64_t n = test != NULL ? atomic_load(&test->n_deleted_keys) : 0;
+
+    for (size_t i = 0; n != syncer->n_deleted_keys && i < syncer->n_partners; i++) {
+        syncer->partners[i].compare_ms = 0;
+    }
+    syncer->n_deleted_keys = n;
 }
 
 /* Returns the time until the next turn. */
 static uint64_t turn(struct key_syncer *syncer) {
     enum errc code = OK;
 
+    note_deletions(syncer);
     syncer->began_ms = job_now_ms(syncer->job);
     syncer->after = (struct key_name){.account = ""};
     syncer->is_at_end = syncer->has_changed = false;

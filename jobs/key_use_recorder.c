@@ -138,26 +138,12 @@ static void store_own(const struct service *service, bool wants_all) {
 
 /* --- the uses of other regions --- */
 
-static bool note_any(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
-    *(bool *)arg = true;
-    return false;
-}
-
-static bool has_any(const struct view *view, const char *prefix) {
-    bool is_found = false;
-
-    return view_each_directory_entry(view, prefix, "", note_any, &is_found) == OK && is_found;
-}
-
 /* Reads the cursors. Returns false if there is nothing to copy, because no access key or role
  * exists. */
 static bool read_head(const struct service *service, Redoubt__AccessKeyUseHead **ret) {
     struct view *view = view_new(service->engine);
-    struct directory_name prefix;
-
-    CHECK(directory_prefix(&prefix, DIRECTORY_ACCESS_KEY, ""));
-    const bool is_read = view != NULL && (has_any(view, prefix.text) || has_any(view, "role/")) &&
-                         view_access_key_use_head(view, ret) == OK;
+    const bool is_read =
+        view != NULL && key_uses_have_subject(view) && view_access_key_use_head(view, ret) == OK;
 
     view_free(view);
     return is_read;

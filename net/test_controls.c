@@ -52,3 +52,17 @@ enum errc test_controls_inherit(struct test_controls **ret, struct err *err) {
     (void)close(TEST_CONTROLS_FD);
     return code;
 }
+
+static void copy_digest(void *digest, void *out, size_t len) {
+    memcpy(out, digest, len);
+}
+
+struct test_key test_key_of(const char *region, const char *alias) {
+    uint8_t id[DIGEST_SIZE];
+    struct test_key key;
+
+    digest_hmac(region, strlen(region), alias, strlen(alias), key.material);
+    digest_sha256(key.material, sizeof(key.material), id);
+    world_uuid(&(struct world){.random = copy_digest, .ctx = id}, key.id);
+    return key;
+}

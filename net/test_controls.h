@@ -8,6 +8,8 @@
 #define NET_TEST_CONTROLS_H
 
 #include "base/errc.h"
+#include "base/world.h"
+#include "crypto/digest.h"
 #include "net/test_holds.h"
 
 #include <stdatomic.h>
@@ -24,8 +26,25 @@ struct test_controls {
     /* Counts the rounds that the nodes have finished (jobs/due_work.h). Watching this counter is
      * much cheaper than querying the nodes repeatedly. */
     _Atomic unsigned n_due_rounds;
+    /* Counts the deleted KMS keys. A primary key learns that a replica key is gone only by asking.
+     */
+    _Atomic int64_t n_deleted_keys;
+    atomic_bool takes_any_key; /* --any-key */
     struct test_holds holds;
 };
+
+#define TEST_ACCESS_KEY      "test"
+
+/* In a node of `redoubt dev --test`, a KMS key with this description and an alias gets its id and
+ * its material from that alias. Its ciphertexts therefore outlive a reset. */
+#define TEST_KEY_DESCRIPTION "Created by --seed for "
+
+struct test_key {
+    char id[UUID_TEXT];
+    uint8_t material[DIGEST_SIZE];
+};
+
+struct test_key test_key_of(const char *region, const char *alias);
 
 /* Creates the memory in the dev process. The mapping and *ret_fd last until the process ends. */
 MUSTCHECK enum errc test_controls_create(struct test_controls **ret, int *ret_fd, struct err *err);

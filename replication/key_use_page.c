@@ -1,6 +1,7 @@
 #include "replication/key_use_page.h"
 
 #include "replication/wire.h"
+#include "storage/directory.h"
 
 #include <string.h>
 
@@ -110,4 +111,22 @@ enum errc key_use_page_write(const struct key_use_site *site, const uint8_t *ask
     }
     redoubt__access_key_use_ask__free_unpacked(question, &memory.allocator);
     return code == OK && out->failed ? ERR_NO_MEMORY : code;
+}
+
+static bool note_any(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
+    *(bool *)arg = true;
+    return false;
+}
+
+static bool has_any(const struct view *view, const char *prefix) {
+    bool is_found = false;
+
+    return view_each_directory_entry(view, prefix, "", note_any, &is_found) == OK && is_found;
+}
+
+bool key_uses_have_subject(const struct view *view) {
+    struct directory_name prefix;
+
+    CHECK(directory_prefix(&prefix, DIRECTORY_ACCESS_KEY, ""));
+    return has_any(view, prefix.text) || has_any(view, "role/");
 }

@@ -41,4 +41,7 @@ struct key_use_site {
 MUSTCHECK enum errc key_use_page_write(const struct key_use_site *site, const uint8_t *ask,
                                        size_t len, struct buf *out);
 
+/* Returns true if an access key or a role exists. Otherwise no region asks another for its uses. */
+bool key_uses_have_subject(const struct view *view);
+
 #endif

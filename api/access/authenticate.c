@@ -2,7 +2,9 @@
 
 #include "base/wipe.h"
 #include "model/partition.h"
+#include "net/test_controls.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum errc authenticate_region(const struct region_rules *rules, const struct sigv4_claim *claim,
@@ -94,4 +96,52 @@ enum errc authenticate_caller(const struct signers *signers, const char *service
         *ret = caller;
     }
     return code;
+}
+
+/* A key in the form that Redoubt issues may be deleted, or may not have reached this region yet. It
+ * must not become the root's. The keys of AWS's documentation have that form too. */
+static bool is_made_up(const struct signers *signers, const struct sigv4_claim *claim,
+                       struct arena *arena) {
+    const char *id = claim->access_key_id;
+    const struct caller *caller = NULL;
+    uint8_t key[32];
+
+    if (strlen(id) == strlen("AKIAIOSFODNN7EXAMPLE") && strstr(id, "EXAMPLE") == NULL &&
+        (strncmp(id, "AKIA", 4) == 0 || strncmp(id, "ASIA", 4) == 0)) {
+        return false;
+    }
+    const bool is_unknown = find_signer(signers, claim, claim->timestamp_ms, arena, &caller, key) ==
+                            ERR_UNRECOGNIZED_CLIENT;
+
+    wipe(key, sizeof(key));
+    return strcmp(id, TEST_ACCESS_KEY) == 0 ||
+           (is_unknown && !signer_is_revoked(signers->engine, id));
+}
+
+enum errc authenticate_made_up(const struct signers *signers, bool is_accepted, const char *service,
+                               const struct sigv4_claim *claim, struct arena *arena,
+                               const struct caller **ret, struct err *err) {
+    struct sigv4_claim of_root = *claim;
+    const struct err refusal = *err;
+    uint8_t key[32];
+
+    if (!is_made_up(signers, claim, arena) ||
+        sigv4_check_scope(claim, service, claim->timestamp_ms, NULL) != OK) {
+        return err->code;
+    }
+    if (!is_accepted) {
+        return err->code != ERR_UNRECOGNIZED_CLIENT
+                   ? err->code
+                   : err_set(err, refusal.code,
+                             "%.200s Sign with the key test and the secret test, or start "
+                             "`redoubt dev --test` with --any-key.",
+                             refusal.message);
+    }
+    (void)snprintf(of_root.access_key_id, sizeof(of_root.access_key_id), TEST_ACCESS_KEY);
+    of_root.security_token = NULL;
+    const enum errc code = find_signer(signers, &of_root, claim->timestamp_ms, arena, ret, key);
+
+    wipe(key, sizeof(key));
+    *err = code == OK ? (struct err){.code = OK} : refusal;
+    return err->code;
 }

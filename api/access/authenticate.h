@@ -40,4 +40,12 @@ MUSTCHECK enum errc authenticate_caller(const struct signers *signers, const cha
                                         struct arena *arena, const struct caller **ret,
                                         struct err *err);
 
+/* Gives a request that authenticate_caller has refused with `err` a second chance. Only a node of
+ * `redoubt dev --test` may call this. With `is_accepted`, a made-up key counts as the root's,
+ * whatever its signature and its time. Otherwise the refusal names the option for that. */
+MUSTCHECK enum errc authenticate_made_up(const struct signers *signers, bool is_accepted,
+                                         const char *service, const struct sigv4_claim *claim,
+                                         struct arena *arena, const struct caller **ret,
+                                         struct err *err);
+
 #endif

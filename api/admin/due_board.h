@@ -26,6 +26,8 @@ struct due_board {
     bool rotates; /* false if [rotation] parallel is 0 */
     /* The number of changes of multi-Region keys that this node has stored. */
     _Atomic int64_t key_changes;
+    /* The value of test_controls.n_deleted_keys after which all related keys were last compared. */
+    _Atomic int64_t n_compared_deletions;
     /* No rotation begins until this value equals the world's shift. */
     _Atomic int64_t accepted_shift_ms;
 

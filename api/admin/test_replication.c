@@ -102,6 +102,9 @@ static enum errc report_pending(struct task *task) {
     if (work->has_keys) {
         scheduler_wake(task->service->scheduler, JOB_KEY_EXCHANGE, NULL);
     }
+    if (work->has_key_uses) {
+        scheduler_wake(task->service->scheduler, JOB_PEER_KEY_USES, NULL);
+    }
     return code;
 }
 

@@ -36,6 +36,7 @@ struct relay {
     size_t response_len; /* the length that the head announces; 0 until the head has arrived */
     int status;
     bool closes;
+    bool is_foreign, ends_at_close;
 };
 
 static void relay_free(struct relay *relay) {
@@ -82,7 +83,7 @@ static void fail(struct relay *relay) {
 static void keep_or_close(struct relay *relay) {
     struct worker *worker = relay->worker;
 
-    if (relay->closes || relay->sent < relay->request.len ||
+    if (relay->closes || relay->is_foreign || relay->sent < relay->request.len ||
         worker->n_idle_relays == RELAY_IDLE_MAX) {
         relay_free(relay);
         return;
@@ -141,12 +142,18 @@ static bool read_head(struct relay *relay) {
         return response->len <= LIMIT_HTTP_HEAD;
     }
     buf_reset(scratch);
-    if (!http_raw_begin(scratch, response->data, response->len, relay->method, &raw) ||
-        raw.missing > RELAY_RESPONSE_MAX - response->len || (raw.missing == 0 && !raw.sound)) {
+    if (!http_raw_begin(scratch, response->data, response->len, relay->method, &raw)) {
+        return false;
+    }
+    relay->status = raw.status;
+    relay->ends_at_close = relay->is_foreign && raw.missing == UINT64_MAX;
+    if (relay->ends_at_close) {
+        return true;
+    }
+    if (raw.missing > RELAY_RESPONSE_MAX - response->len || (raw.missing == 0 && !raw.sound)) {
         return false;
     }
     relay->response_len = response->len + (size_t)raw.missing;
-    relay->status = raw.status;
     relay->closes = raw.closes;
     return true;
 }
@@ -161,12 +168,16 @@ static void receive(struct relay *relay) {
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
         return;
     }
+    if (n == 0 && room != NULL && relay->ends_at_close) {
+        complete(relay);
+        return;
+    }
     if (n <= 0) {
         fail(relay);
         return;
     }
     response->len += (size_t)n;
-    if (relay->response_len == 0 && !read_head(relay)) {
+    if (relay->response_len == 0 && !relay->ends_at_close && !read_head(relay)) {
         fail(relay);
     } else if (relay->response_len != 0 && response->len == relay->response_len) {
         complete(relay);
@@ -243,6 +254,7 @@ static struct relay *open_connection(struct worker *worker, const struct relay_t
     }
     relay->worker = worker;
     relay->incarnation = target->incarnation;
+    relay->is_foreign = target->is_foreign;
     buf_init(&relay->response, RELAY_RESPONSE_MAX);
     CHECK(event_assign(&relay->readable, worker->base, relay->fd, EV_READ | EV_PERSIST, on_readable,
                        relay) == 0);
@@ -285,7 +297,8 @@ static bool begin(struct relay *relay, const struct exchange *exchange, relay_do
                    exchange_is_encrypted(exchange) ? "https" : "http", exchange_remote(exchange));
     buf_init(&relay->request, size);
     buf_expect(&relay->request, size);
-    http_request_write(&relay->request, request, client);
+    http_request_write(&relay->request, request,
+                       relay->is_foreign ? "Connection: close\r\n" : client);
     if (relay->request.failed || !send_more(relay)) {
         relay_free(relay);
         return false;

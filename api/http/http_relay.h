@@ -3,7 +3,8 @@
  * The request keeps its bytes, so that its signature stays valid. It gains one header, which names
  * the real client. Each worker keeps its connections open for later requests. A request is sent at
  * most once, and both the request and the response stay in wiped memory. The upstream server must
- * frame its responses with Content-Length, as ours do. All functions run on the exchange's worker.
+ * frame its responses with Content-Length, as ours do, unless it is foreign. All functions run on
+ * the exchange's worker.
  */
 #ifndef API_HTTP_HTTP_RELAY_H
 #define API_HTTP_HTTP_RELAY_H
@@ -26,6 +27,8 @@ struct relay_target {
     unsigned port;
     /* Identifies one process at one address. A connection is reused only for the same number. */
     uint64_t incarnation;
+    /* Each request has a connection of its own, whose end may also end the response. */
+    bool is_foreign;
 };
 
 enum relay_outcome {

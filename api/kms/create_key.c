@@ -1,6 +1,7 @@
 /* CreateKey: a key of the customer's own. Symmetric ones that seal and open, with material of this
  * server: other kinds are refused. */
 #include "api/kms/op_kms_regions.h"
+#include "net/test_controls.h"
 #include "storage/groups/group_role.h"
 #include "storage/groups/owned_keys.h"
 #include "storage/vault.h"
@@ -109,6 +110,30 @@ static enum errc new_single_region_key(struct op_context *context, Redoubt__Key 
     return code != OK || op_keep(context->arena, *ret) ? code : op_no_memory(context);
 }
 
+/* A repeated call keeps its random key, because the seeded one exists already. */
+static enum errc make_seeded(struct op_context *context, const char *alias, Redoubt__Key *key) {
+    const struct test_key seeded = test_key_of(context->region, alias);
+    const struct keyring_binding binding = {
+        .account = context->account, .key_id = seeded.id, .key_number = 1};
+    Redoubt__Key *present = NULL;
+    AUTO(buf_fini) struct buf wrapped;
+    Redoubt__KeyVersion *version = key->versions[0];
+
+    buf_init(&wrapped, version->wrapped.len);
+    enum errc code = view_key(context->view, context->account, seeded.id, &present);
+
+    if (code == OK && present == NULL) {
+        code = keyring_wrap_key(context->keyring, &binding, seeded.material, &wrapped,
+                                version->root.data);
+    }
+    if (code == OK && present == NULL) {
+        memcpy(key->id, seeded.id, sizeof(seeded.id));
+        memcpy(version->wrapped.data, wrapped.data, wrapped.len);
+    }
+    redoubt__key__free_unpacked(present, NULL);
+    return code == OK ? OK : err_default(context->err, code);
+}
+
 static enum errc new_primary_key(struct op_context *context, Redoubt__Key **ret) {
     const struct kms_site site = kms_site_of(context);
     unsigned level = 0;
@@ -134,6 +159,11 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (code == OK) {
         code = in->multi_region.value ? new_primary_key(context, &made)
                                       : new_single_region_key(context, &made);
+    }
+    if (code == OK && context->holds != NULL && !in->multi_region.value &&
+        in->description != NULL &&
+        strncmp(in->description, TEST_KEY_DESCRIPTION, strlen(TEST_KEY_DESCRIPTION)) == 0) {
+        code = make_seeded(context, in->description + strlen(TEST_KEY_DESCRIPTION), made);
     }
     if (code != OK) {
         return code;

@@ -1,10 +1,13 @@
 #include "api/status/pending_work.h"
 
+#include "api/admin/due_board.h"
 #include "net/test_controls.h"
+#include "replication/key_use_page.h"
 #include "replication/ship_board.h"
 #include "state/commands/groups/group_step.h"
 #include "state/commands/link_message.h"
 #include "state/commands/state.h"
+#include "storage/access_key_uses.h"
 #include "storage/groups/group_quorum.h"
 #include "storage/kms_regions.h"
 #include "storage/lives.h"
@@ -405,8 +408,36 @@ static bool check_key(void *arg, const char *account, const Redoubt__Key *key) {
         (key->state == REDOUBT__KEY_STATE__KEY_CREATING || kms_pending_version(key) != NULL)) {
         add(search, "", "KMS key %s is being created or rotated in %s", key->id, self);
     }
+    if (search->query->ignored[0] == '\0' && counts(search, self) &&
+        key->multi_region->n_regions > 1 &&
+        atomic_load(&search->service->due_board->n_compared_deletions) !=
+            atomic_load(&search->service->test->n_deleted_keys)) {
+        add(search, "", "%s has not checked whether the related keys of %s still exist", self,
+            key->id);
+    }
     search->work->has_keys = search->work->has_keys || search->work->n > before;
     return true;
+}
+
+/* GetAccessKeyLastUsed fails for a key that is not new until each region has reported once. Only an
+ * advance of the clock makes a key old that quickly. */
+static void check_key_uses(struct search *search) {
+    Redoubt__AccessKeyUseHead *head = NULL;
+    char peer[LIMIT_REGION_NAME + 1] = "";
+
+    if (!search->query->ignores_faults || search->service->is_witness ||
+        search->service->identity_home == NULL || !key_uses_have_subject(search->view) ||
+        !check(search, view_access_key_use_head(search->view, &head))) {
+        return;
+    }
+    while (key_uses_next_peer(search->service->regions, peer)) {
+        if (counts(search, peer) && access_key_use_source(head, peer) == NULL) {
+            add(search, peer, "%s has not reported its uses of access keys to %s", peer,
+                search->service->region);
+            search->work->has_key_uses = true;
+        }
+    }
+    redoubt__access_key_use_head__free_unpacked(head, NULL);
 }
 
 static struct search search_begin(const struct service *service, const struct view *view,
@@ -438,6 +469,7 @@ enum errc pending_replication(const struct service *service, const struct view *
     } else {
         (void)check(&search, view_each_key(view, NULL, "", check_key, &search));
         check_peers(&search);
+        check_key_uses(&search);
     }
     (void)snprintf(ret->mark, sizeof(ret->mark), "%" PRId64 "%.*s",
                    search.cutoff_ms != INT64_MAX ? search.cutoff_ms : search.latest_ms,

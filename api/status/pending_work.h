@@ -29,8 +29,9 @@ struct pending_work {
     char first[PENDING_TEXT + 1];       /* a sentence about the first pending item */
     char region[LIMIT_REGION_NAME + 1]; /* the other region that this item concerns, or "" */
     char mark[PENDING_MARK + 1];
-    bool has_secret; /* this region has a secret of the query's name */
-    bool has_keys;   /* a multi-Region key is among the items */
+    bool has_secret;   /* this region has a secret of the query's name */
+    bool has_keys;     /* a multi-Region key is among the items */
+    bool has_key_uses; /* a report of the uses of access keys is among them */
 };
 
 /* Finds the changes of secrets, failover groups, multi-Region keys and copies that this region has

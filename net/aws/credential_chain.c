@@ -1,5 +1,6 @@
 #include "net/aws/credential_chain.h"
 
+#include "net/aws/container_credentials.h"
 #include "net/aws/machine_folder.h"
 
 #include <string.h>
@@ -11,7 +12,7 @@
 
 static bool is_found(const struct credential_chain *chain) {
     return chain->key.id[0] != '\0' || chain->command != NULL || chain->token_file != NULL ||
-           chain->login_session != NULL;
+           chain->login_session != NULL || chain->is_container;
 }
 
 static const char *either(const char *first, const char *second) {
@@ -191,11 +192,21 @@ static enum errc add_role(struct credential_chain *chain, const char *name,
 
 static enum errc take_credential_source(struct credential_chain *chain, const char *name,
                                         const char *source, struct err *err) {
+    if (strcasecmp(source, "EcsContainer") == 0) {
+        chain->is_container = container_credentials_are_offered();
+        return chain->is_container
+                   ? OK
+                   : err_set(err, ERR_INVALID_PARAMETER,
+                             "the profile %s has credential_source = EcsContainer, but "
+                             "AWS_CONTAINER_CREDENTIALS_FULL_URI and _RELATIVE_URI are not set",
+                             name);
+    }
     return strcasecmp(source, "Environment") == 0
                ? take_environment(chain, err)
                : err_set(err, ERR_INVALID_PARAMETER,
                          "the profile %s has credential_source = %s. Redoubt does not query "
-                         "metadata services, and supports only Environment. " EXPORT_ADVICE,
+                         "metadata services, and supports only Environment and "
+                         "EcsContainer. " EXPORT_ADVICE,
                          name, source);
 }
 
@@ -261,6 +272,10 @@ enum errc credential_chain_find(const struct aws_profile_choice *choice, bool ma
     if (may_use_machine && uses_environment && strcmp(ret->files.name, "default") == 0 &&
         machine_is_enrolled(machine_folder(NULL))) {
         ret->machine_folder = machine_folder(NULL);
+        return OK;
+    }
+    if (choice->credentials == NULL && container_credentials_are_offered()) {
+        ret->is_container = true;
         return OK;
     }
     return uses_environment

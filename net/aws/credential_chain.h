@@ -7,9 +7,10 @@
  *   5. credential_process;
  *   6. keys in the config file;
  *   7. login_session, which `redoubt login` and `aws login` write;
- *   8. the identity of an enrolled machine, unless a profile or a file was chosen.
+ *   8. the identity of an enrolled machine, unless a profile or a file was chosen;
+ *   9. a container's endpoint that the environment names, unless a file was chosen.
  *
- * It only reads the environment and local files. No metadata service is ever asked. Any thread
+ * It only reads the environment and local files. EC2's metadata service is never asked. Any thread
  * may call these functions.
  */
 #ifndef NET_AWS_CREDENTIAL_CHAIN_H
@@ -20,8 +21,8 @@
 
 enum { CREDENTIAL_CHAIN_ROLES_MAX = 16 };
 
-/* Exactly one of `key`, `command`, `token_file`, `login_session` and `machine_folder` is set.
- * Strings are borrowed from the files or the environment. */
+/* Exactly one of `key`, `command`, `token_file`, `login_session`, `machine_folder` and
+ * `is_container` is set. Strings are borrowed from the files or the environment. */
 struct credential_chain {
     struct aws_files files;
     bool has_files; /* false if the key came from the environment and no file was read */
@@ -30,6 +31,7 @@ struct credential_chain {
     const char *token_file;
     const char *login_session;
     const char *machine_folder;
+    bool is_container;
     struct aws_role web_role; /* the role to assume with the token in `token_file` */
     /* The roles to assume in turn, starting with the last element of the array. */
     struct aws_role roles[CREDENTIAL_CHAIN_ROLES_MAX];

@@ -2,6 +2,7 @@
 
 #include "base/print.h"
 #include "model/partition.h"
+#include "net/aws/container_credentials.h"
 #include "net/aws/credential_chain.h"
 #include "net/aws/credential_process.h"
 #include "net/aws/login_session.h"
@@ -188,7 +189,8 @@ static enum errc fetch_source(struct fetching *fetching, struct aws_key *ret, st
         return machine_credentials_get(chain->machine_folder, fetching->options,
                                        fetching->sts.is_cancelled, ret, err);
     }
-    return aws_key_copy(&chain->key, ret, err);
+    return chain->is_container ? container_credentials_get(fetching->sts.is_cancelled, ret, err)
+                               : aws_key_copy(&chain->key, ret, err);
 }
 
 /* Replaces *key with the role's temporary key. */
@@ -230,7 +232,7 @@ enum errc credential_fetch(const struct credential_options *options,
 
     *ret = (struct aws_key){.id = ""};
     *ret_is_stored = fetching.chain.command == NULL && fetching.chain.machine_folder == NULL &&
-                     !uses_sts(&fetching);
+                     !fetching.chain.is_container && !uses_sts(&fetching);
     code = code == OK ? fetch_source(&fetching, ret, err) : code;
     for (size_t i = fetching.chain.n_roles; code == OK && i > 0; i--) {
         code = assume(&fetching,

@@ -7,6 +7,7 @@ import sys
 
 import formats
 from bundle import Bundle, Release
+from python_wheel import wheel
 from shell import ROOT, BuildError, run
 from sysroot import PROCESSORS
 
@@ -18,6 +19,7 @@ def build(release: Release, out: pathlib.Path) -> None:
         bundle = Bundle(release, architecture)
         formats.archive(bundle, out)
         formats.rpm(bundle, out)
+        wheel(bundle, out)
         debs.append(formats.deb(bundle, out))
     run(ROOT / "packaging/image", *debs, out / f"redoubt_{release.number}.oci.tar")
     sums = [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in sorted(out.iterdir())]

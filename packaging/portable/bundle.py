@@ -59,7 +59,7 @@ class Bundle:
     def install(self, prefix: pathlib.Path, has_launcher: bool) -> None:
         """Replaces the native program of an installation with this program and its libraries."""
         strip = self.sysroot.tool("strip")
-        (prefix / PROGRAM).unlink()
+        (prefix / PROGRAM).unlink(missing_ok=True)
         run(strip, "-o", prefix / (ARCHIVE_PROGRAM if has_launcher else PROGRAM), self.build / "redoubt")
         if has_launcher:
             run(strip, "-o", prefix / PROGRAM, self.build / "redoubt_launcher")

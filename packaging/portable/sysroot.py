@@ -42,7 +42,8 @@ class Sysroot:
 
         shutil.rmtree(self.root, ignore_errors=True)
         (self.root / "usr/lib").mkdir(parents=True)
-        (self.root / "lib").symlink_to("usr/lib")
+        for name in ("lib", "lib64"):
+            (self.root / name).symlink_to(f"usr/{name}")
         for archive in self.download(folder / "apt", [*output(ROOT / "scripts/deps", "libraries").split(), *more_packages]):
             self.unpack(archive)
         self.confine_links()

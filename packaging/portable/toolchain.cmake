@@ -11,4 +11,5 @@ set(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)
 set(REDOUBT_LIBRARIES ${REDOUBT_SYSROOT}/usr/lib/${REDOUBT_TARGET}-linux-gnu)
 set(ENV{PKG_CONFIG_SYSROOT_DIR} ${REDOUBT_SYSROOT})
 set(ENV{PKG_CONFIG_LIBDIR} ${REDOUBT_LIBRARIES}/pkgconfig:${REDOUBT_SYSROOT}/usr/share/pkgconfig)
-set(CMAKE_EXE_LINKER_FLAGS_INIT -Wl,-rpath-link,${REDOUBT_LIBRARIES})
+# Debian's compilers search their own C library before the sysroot's, and theirs is older.
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-B${REDOUBT_LIBRARIES} -L${REDOUBT_LIBRARIES} -Wl,-rpath-link,${REDOUBT_LIBRARIES}")

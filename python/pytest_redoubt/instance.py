@@ -97,7 +97,7 @@ class Redoubt:
         """Starts an instance on a free port, and returns when it is ready. Raises StartError otherwise.
 
         `seed` is the path of a seed file, and `options` are further arguments of `redoubt dev`. Without `program`, the environment variable
-        REDOUBT_BINARY names the program, or else `redoubt` is looked up on the PATH.
+        REDOUBT_BINARY names the program, or else the wheel's own program is used, or `redoubt` on the PATH.
         """
         if isinstance(options, str):
             raise TypeError(f"options must be a list of arguments, such as {options.split()}")

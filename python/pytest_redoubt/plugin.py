@@ -15,14 +15,16 @@ import pytest
 from . import aws
 from .errors import RedoubtError, StartError
 from .instance import Redoubt
+from .moto_server import Moto
 
 INSTANCES_MAX = 3  # When tests need more than this many settings, the least recently used instance is stopped.
 OPTIONS = {
-    "program": "path of the redoubt program (default: $REDOUBT_BINARY, or redoubt on the PATH)",
+    "program": "path of the redoubt program (default: $REDOUBT_BINARY, the wheel's own, or redoubt on the PATH)",
     "regions": "names of the regions, separated by commas",
     "nodes": "number of nodes in each region",
     "seed": "seed file to load before each test",
     "options": "further arguments of `redoubt dev`",
+    "moto": "yes: let moto answer the services that Redoubt lacks, and accept any access key",
     "endpoint": "URL of a running `redoubt dev --test` to use and reset, instead of starting one",
 }
 
@@ -35,6 +37,7 @@ class Settings:
     seed: str | None
     options: tuple[str, ...]
     endpoint: str | None
+    moto: bool = False
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -45,7 +48,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "redoubt(regions, nodes, seed, options, program): give the fixture `redoubt` an instance with these settings")
+    config.addinivalue_line("markers", "redoubt(regions, nodes, seed, options, program, moto): give the fixture `redoubt` an instance with these settings")
     endpoint = configured_settings(config).endpoint
     if endpoint and len(config.getoption("tx", None) or ()) > 1 and config.getoption("dist") != "no":
         raise pytest.UsageError(f"The workers of pytest-xdist cannot share the instance at {endpoint}, because each test resets it. "
@@ -74,7 +77,7 @@ def configured_settings(config: pytest.Config) -> Settings:
     except ValueError as error:
         raise pytest.UsageError(f"--redoubt-options and redoubt_options take arguments with a shell's quoting: {error}.") from None
     return Settings(value("program", True, os.environ.get("REDOUBT_BINARY")), split_regions(value("regions")), int(nodes) if nodes else None,
-                    value("seed", True), options, value("endpoint"))
+                    value("seed", True), options, value("endpoint"), (value("moto") or "no").lower() not in ("no", "false", "0"))
 
 
 def settings_of(item: pytest.Item) -> Settings:
@@ -83,7 +86,7 @@ def settings_of(item: pytest.Item) -> Settings:
     for marker in reversed(list(item.iter_markers("redoubt"))):
         changes = dict(marker.kwargs)
         if marker.args or not changes.keys() <= OPTIONS.keys() - {"endpoint"}:
-            raise RedoubtError("The marker `redoubt` takes only the keywords regions, nodes, seed, options and program, "
+            raise RedoubtError("The marker `redoubt` takes only the keywords regions, nodes, seed, options, program and moto, "
                                f"but got {[*marker.args, *changes]}.")
         if "regions" in changes:
             changes["regions"] = split_regions(changes["regions"])
@@ -104,6 +107,7 @@ class Instances:
     def __init__(self) -> None:
         self._running: dict[Settings, Redoubt] = {}  # The most recently used instance is the last.
         self._failures: dict[Settings, str] = {}  # A failed start is not repeated, because each attempt can take a whole timeout.
+        self._moto: Moto | None = None
 
     def clean_instance(self, settings: Settings) -> Redoubt:
         if settings in self._failures:
@@ -117,6 +121,8 @@ class Instances:
         try:
             if not is_clean:
                 instance.reset()
+            if settings.moto and self._moto:
+                self._moto.reset()
         except BaseException:
             instance.close()
             raise
@@ -129,8 +135,11 @@ class Instances:
         try:
             if settings.endpoint:
                 return Redoubt.attach(settings.endpoint, ca_bundle=os.environ.get("AWS_CA_BUNDLE"))
-            return Redoubt.launch(regions=settings.regions, nodes=settings.nodes, seed=settings.seed, options=settings.options,
-                                  program=settings.program)
+            options = settings.options
+            if settings.moto:
+                self._moto = self._moto or Moto()
+                options += ("--any-key", "--other-services", self._moto.url)
+            return Redoubt.launch(regions=settings.regions, nodes=settings.nodes, seed=settings.seed, options=options, program=settings.program)
         except StartError as error:
             self._failures[settings] = str(error)
             raise
@@ -138,6 +147,8 @@ class Instances:
     def close(self) -> None:
         while self._running:
             self._running.popitem()[1].close()
+        if self._moto:
+            self._moto.close()
 
 
 @pytest.fixture(scope="session")

@@ -14,12 +14,13 @@ from typing import Any
 
 from .errors import StartError
 
+BUNDLED = pathlib.Path(__file__).with_name("program") / "bin/redoubt"  # Only the wheels of `packaging/build --all` have it.
 STOP_SECONDS = 30
 OUTPUT_BYTES = 16384  # An error shows this much of the end of the program's output.
 
 
 def find_program(program: str | os.PathLike[str] | None) -> str:
-    name = os.fspath(program or os.environ.get("REDOUBT_BINARY") or "redoubt")
+    name = os.fspath(program or os.environ.get("REDOUBT_BINARY") or (BUNDLED if BUNDLED.exists() else "redoubt"))
     path = shutil.which(name)
     if path is None:
         problem = "is not an executable file" if os.sep in name else "is not on the PATH"

@@ -3,6 +3,7 @@
 #define SERVER_AGENT_AGENT_OPTIONS_H
 
 #include "server/agent/credential_request.h"
+#include "server/app/change_delay.h"
 
 struct agent_options {
     struct app_options client; /* `timeout_ms` is how long a starting unit waits for a server */
@@ -11,6 +12,7 @@ struct agent_options {
     const char *state_folder;
     const char *systemctl;
     uint64_t restart_interval_ms; /* the least time between a unit's start and its restart */
+    struct change_delay delay;
 };
 
 #endif

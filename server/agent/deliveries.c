@@ -23,7 +23,7 @@ struct deliveries {
     uint8_t key[DIGEST_SIZE];
 
     pthread_mutex_t lock; /* guards the following members */
-    /* {UNIT: {"invocation", "served_ms", "serial", "due_ms", "suspect", "failures",
+    /* {UNIT: {"invocation", "served_ms", "serial", "due_ms", "earliest_ms", "suspect", "failures",
      *         "credentials": {NAME: {"digest", "created_ms", "followed"}}}} */
     json_t *units;
     /* {UNIT: {"until_ms", "repeat_ms", "stopped", "started",
@@ -311,7 +311,14 @@ void deliveries_suspect(struct deliveries *deliveries, const char *id) {
 
         collect_followed(deliveries, unit, ids);
         if (id != NULL ? json_object_get(ids, id) != NULL : json_object_size(ids) > 0) {
-            schedule(deliveries, unit, now_ms());
+            uint64_t earliest_ms = (uint64_t)member_int(unit, "earliest_ms");
+            const uint64_t due_ms =
+                change_delay_due(&deliveries->options->delay, json_object_size(ids),
+                                 (uint64_t)now_ms(), &earliest_ms);
+
+            member_set(unit, "earliest_ms", json_integer((json_int_t)earliest_ms));
+            member_set(unit, "suspect", json_false()); /* so that the check can be postponed */
+            schedule(deliveries, unit, (int64_t)due_ms);
         }
     }
     unlock(deliveries);
@@ -329,6 +336,7 @@ static bool begin_check(const char *name, json_t *unit, struct unit_check *ret) 
     (void)snprintf(ret->unit, sizeof(ret->unit), "%s", name);
     (void)snprintf(ret->invocation, sizeof(ret->invocation), "%s", member_text(unit, "invocation"));
     ret->serial = member_int(unit, "serial");
+    member_set(unit, "earliest_ms", json_integer(0));
     ret->age_ms = (uint64_t)(now_ms() - member_int(unit, "served_ms"));
     ret->is_suspect = member_bool(unit, "suspect");
     ret->n_failures = (unsigned)member_int(unit, "failures");

@@ -40,6 +40,7 @@ struct run_file {
 
 struct run_files {
     const struct run_user *user;
+    mode_t mode;
     size_t n;
     struct run_file each[];
 };
@@ -177,7 +178,7 @@ static bool is_empty(int at) {
 
 /* The owner of the place can rename another folder to our name before we open it. We therefore
  * change the mode only of an empty folder that we own. */
-static bool create_folder(struct run_file *file, const struct run_user *user) {
+static bool create_folder(struct run_file *file, bool is_shared) {
     struct stat about;
     uint64_t chance;
 
@@ -194,7 +195,7 @@ static bool create_folder(struct run_file *file, const struct run_user *user) {
     if (file->folder >= 0 && fstat(file->folder, &about) == 0 && about.st_uid == geteuid() &&
         is_empty(file->folder) && is_in_memory(file->folder) &&
         flock(file->folder, LOCK_EX | LOCK_NB) == 0 &&
-        fchmod(file->folder, S_ISVTX | (user->is_set ? 0711 : 0700)) == 0) {
+        fchmod(file->folder, S_ISVTX | (is_shared ? 0711 : 0700)) == 0) {
         return true;
     }
     close_fd(&file->folder);
@@ -204,8 +205,8 @@ static bool create_folder(struct run_file *file, const struct run_user *user) {
 
 /* The link's own folder comes first. A relative link there also works in another container that
  * mounts the folder, and a service manager removes both together. */
-static enum errc choose_place(struct run_file *file, const struct run_user *user, struct err *err) {
-    const char *const places[] = {"", user->is_set ? NULL : getenv("XDG_RUNTIME_DIR"), "/dev/shm",
+static enum errc choose_place(struct run_file *file, bool is_shared, struct err *err) {
+    const char *const places[] = {"", is_shared ? NULL : getenv("XDG_RUNTIME_DIR"), "/dev/shm",
                                   "/run", "/tmp"};
 
     for (size_t i = 0; i < ARRAY_LEN(places); i++) {
@@ -215,7 +216,7 @@ static enum errc choose_place(struct run_file *file, const struct run_user *user
         errno = 0;
         file->place =
             openat(file->parent, i > 0 ? places[i] : ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-        if (create_folder(file, user)) {
+        if (create_folder(file, is_shared)) {
             char target[PATH_MAX] = "";
 
             (void)snprintf(target, sizeof(target), "%s%s%s/%s", places[i], i > 0 ? "/" : "",
@@ -237,8 +238,9 @@ static enum errc choose_place(struct run_file *file, const struct run_user *user
 }
 
 /* In a folder such as /tmp, Linux follows a link only for its owner (fs.protected_symlinks). */
-static void hand_link_over(const struct run_file *file, const struct run_user *user) {
-    AUTO(close_fd) int fd = openat(file->parent, file->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+static void hand_link_over(const struct run_file *file, const char *name,
+                           const struct run_user *user) {
+    AUTO(close_fd) int fd = openat(file->parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     struct stat about;
 
     if (fd >= 0 && fstat(fd, &about) == 0 && S_ISLNK(about.st_mode) && about.st_nlink == 1) {
@@ -329,17 +331,18 @@ static enum errc add_file(struct run_files *files, const char *path, struct err 
         }
     }
     code = clear_path(file, err);
-    code = code == OK ? choose_place(file, files->user, err) : code;
+    code = code == OK ? choose_place(file, files->user->is_set || (files->mode & 077) != 0, err)
+                      : code;
     if (code == OK && symlinkat(file->target, file->parent, file->name) != 0) {
         code = err_set(err, ERR_IO, "cannot create %.600s: %s", path, strerror(errno));
     }
     if (code == OK && files->user->is_set) {
-        hand_link_over(file, files->user);
+        hand_link_over(file, file->name, files->user);
     }
     return code;
 }
 
-enum errc run_files_new(const struct run_plan *plan, const struct run_user *user,
+enum errc run_files_new(const struct run_plan *plan, const struct run_access *access,
                         struct run_files **ret, struct err *err) {
     struct run_files *files = calloc(1, sizeof(*files) + plan->n_paths * sizeof(files->each[0]));
     enum errc code = OK;
@@ -347,7 +350,8 @@ enum errc run_files_new(const struct run_plan *plan, const struct run_user *user
     if (files == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    files->user = user;
+    files->user = access->owner;
+    files->mode = access->mode;
     for (size_t i = 0; code == OK && i < plan->n_paths; i++) {
         code = add_file(files, plan->paths[i], err);
     }
@@ -361,18 +365,39 @@ enum errc run_files_new(const struct run_plan *plan, const struct run_user *user
 
 /* --- writing and removing --- */
 
-static enum errc write_draft(const struct run_file *file, const struct run_user *user,
+/* The mode comes last, because it may give rights to the file's group. */
+static enum errc write_draft(const struct run_files *files, const struct run_file *file,
                              const struct secret *value, struct err *err) {
+    const struct run_user *user = files->user;
     AUTO(close_fd)
     int fd = openat(file->folder, draft_name(file), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
 
     if (fd < 0 || !file_write_all(fd, value->data, value->len)) {
         return err_set(err, ERR_IO, "cannot write %.600s: %s", file->path, strerror(errno));
     }
-    return !user->is_set || fchown(fd, user->uid, user->gid) == 0
+    return (!user->is_set || fchown(fd, user->uid, user->gid) == 0) &&
+                   (files->mode == 0400 || fchmod(fd, files->mode) == 0)
                ? OK
-               : err_set(err, ERR_IO, "cannot give %.600s to the user %u: %s. --user needs root",
+               : err_set(err, ERR_IO, "cannot give %.600s to the user %u: %s. That needs root",
                          file->path, (unsigned)user->uid, strerror(errno));
+}
+
+/* A program that watches the folder of its path sees only the link, so the link is replaced by an
+ * equal one. If that fails, the program can still read the new value. */
+static void renew_link(const struct run_file *file, const struct run_user *user) {
+    char target[PATH_MAX], name[FOLDER_NAME + sizeof(".link")];
+
+    (void)snprintf(name, sizeof(name), "%s.link", file->folder_name);
+    if (!read_link(file, target) || strcmp(target, file->target) != 0 ||
+        symlinkat(file->target, file->parent, name) != 0) {
+        return;
+    }
+    if (user->is_set) {
+        hand_link_over(file, name, user);
+    }
+    if (renameat(file->parent, name, file->parent, file->name) != 0) {
+        (void)unlinkat(file->parent, name, 0);
+    }
 }
 
 enum errc run_files_write(struct run_files *files, const struct run_values *values,
@@ -383,7 +408,7 @@ enum errc run_files_write(struct run_files *files, const struct run_values *valu
     for (size_t i = 0; code == OK && i < files->n; i++) {
         has_draft[i] = former == NULL || !run_values_same_file(values, former, i);
         if (has_draft[i]) {
-            code = write_draft(&files->each[i], files->user, &values->files[i], err);
+            code = write_draft(files, &files->each[i], &values->files[i], err);
         }
     }
     for (size_t i = 0; i < files->n; i++) {
@@ -394,6 +419,11 @@ enum errc run_files_write(struct run_files *files, const struct run_values *valu
             code = err_set(err, ERR_IO, "cannot replace %.600s: %s", file->path, strerror(errno));
         }
         (void)unlinkat(file->folder, draft_name(file), 0);
+    }
+    for (size_t i = 0; code == OK && former != NULL && i < files->n; i++) {
+        if (has_draft[i]) {
+            renew_link(&files->each[i], files->user);
+        }
     }
     return code;
 }

@@ -13,8 +13,8 @@
 struct run_files;
 
 /* Creates the folders and links, which lead nowhere until run_files_write. Borrows `plan` and
- * `user`. The caller owns *ret. Nothing is left after an error. */
-MUSTCHECK enum errc run_files_new(const struct run_plan *plan, const struct run_user *user,
+ * `access`. The caller owns *ret. Nothing is left after an error. */
+MUSTCHECK enum errc run_files_new(const struct run_plan *plan, const struct run_access *access,
                                   struct run_files **ret, struct err *err);
 /* Replaces each file that differs from `former` atomically. `former` is NULL for the first call. No
  * file is replaced until all have been written. */

@@ -111,7 +111,7 @@ struct building {
     const struct run_plan *plan;
     const struct run_binding *binding; /* the binding that is being added */
     struct run_values *values;
-    json_t *origins; /* maps each variable to the id of its secret */
+    json_t *names;   /* the set of the variables so far */
     size_t capacity; /* the allocated length of values->variables */
     size_t n_bytes;
     size_t n_files;
@@ -120,14 +120,7 @@ struct building {
 static enum errc check_variable(const struct building *building, const char *name,
                                 const struct secret *text, struct err *err) {
     const char *id = building->binding->reference.id;
-    const char *origin = json_string_value(json_object_get(building->origins, name));
 
-    if (origin != NULL) {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "%s would be set twice, from %.600s and from %.600s. Rename or remove one "
-                       "of them",
-                       name, origin, id);
-    }
     if (text->len > 0 && memchr(text->data, '\0', text->len) != NULL) {
         return err_set(err, ERR_INVALID_REQUEST,
                        "the value for %s from %.600s contains a NUL byte, which a variable cannot "
@@ -174,8 +167,7 @@ static enum errc add_variable(struct building *building, const char *name,
     if (code != OK) {
         return code;
     }
-    if (json_object_set_new(building->origins, name,
-                            json_string(building->binding->reference.id)) != 0 ||
+    if (json_object_set_new(building->names, name, json_true()) != 0 ||
         !reserve_variable(building) || !secret_init(&entry, len + 1)) {
         return err_default(err, ERR_NO_MEMORY);
     }
@@ -186,13 +178,18 @@ static enum errc add_variable(struct building *building, const char *name,
     return OK;
 }
 
-/* An --env that names the same key of the same secret is the user's consent to that key. */
-static bool is_named_by_user(const struct building *building, const char *name, const char *key) {
-    const struct run_binding *named = find_variable(building->plan, name);
+/* Returns true if an --env gives this key a name of the user's choice. */
+static bool is_named_by_user(const struct building *building, const char *key) {
+    for (size_t i = 0; building->binding->reference.key == NULL && i < building->plan->n_bindings;
+         i++) {
+        const struct run_binding *named = building->plan->bindings[i];
 
-    return named != NULL && named->source == building->binding->source &&
-           building->binding->reference.key == NULL && named->reference.key != NULL &&
-           strcmp(named->reference.key, key) == 0;
+        if (named->kind == RUN_ENV && named->source == building->binding->source &&
+            named->reference.key != NULL && strcmp(named->reference.key, key) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static enum errc add_member(void *arg, const char *key, const struct secret *text,
@@ -202,21 +199,26 @@ static enum errc add_member(void *arg, const char *key, const struct secret *tex
     char name[VARIABLE_NAME_MAX + 2];
 
     (void)snprintf(name, sizeof(name), "%s%s", prefix != NULL ? prefix : "", key);
-    if (!variable_name_is_valid(name)) {
-        return err_set(
-            err, ERR_INVALID_REQUEST,
-            "the key '%.64s' of %.600s cannot be the name of a variable. " VARIABLE_NAME_RULE
-            ". Rename the key, or select keys with --env",
-            key, id);
-    }
-    if (is_named_by_user(building, name, key)) {
+    const bool is_valid = variable_name_is_valid(name);
+    const char *danger = is_valid ? variable_name_danger(name) : NULL;
+
+    if (json_object_get(building->names, name) != NULL ||
+        ((!is_valid || danger != NULL) && is_named_by_user(building, key))) {
         return OK;
     }
-    if (variable_name_danger(name) != NULL) {
+    if (!is_valid) {
+        (void)snprintf(
+            building->values->omission, RUN_OMISSION_TEXT,
+            "the key '%.64s' of %.600s cannot be the name of a variable, and is left out. "
+            "Give it a name with --env",
+            key, id);
+        return OK;
+    }
+    if (danger != NULL) {
         return err_set(err, ERR_INVALID_REQUEST,
                        "a key of %.600s may not set %s, because that variable %s. Remove the key, "
                        "use --prefix, or choose the variable yourself with --env",
-                       id, name, variable_name_danger(name));
+                       id, name, danger);
     }
     return add_variable(building, name, text, err);
 }
@@ -245,14 +247,19 @@ static int compare_entries(const void *a, const void *b) {
 
 enum errc run_values_build(const struct run_plan *plan, const struct secret_value *sources,
                            struct run_values *ret, struct err *err) {
-    AUTO(json_text_release) json_t *origins = json_object();
-    struct building building = {.plan = plan, .values = ret, .origins = origins};
+    AUTO(json_text_release) json_t *names = json_object();
+    struct building building = {.plan = plan, .values = ret, .names = names};
     enum errc code = OK;
 
     *ret = (struct run_values){.variables = NULL};
-    for (size_t i = 0; code == OK && i < plan->n_bindings; i++) {
-        building.binding = plan->bindings[i];
-        code = add_binding(&building, &sources[building.binding->source], err);
+    /* The first source of a name wins, so each --env comes first, and then the last --env-from. */
+    for (size_t i = 0; code == OK && i < 2 * plan->n_bindings; i++) {
+        const bool is_back = i >= plan->n_bindings;
+
+        building.binding = plan->bindings[is_back ? 2 * plan->n_bindings - 1 - i : i];
+        if ((building.binding->kind == RUN_ENV_FROM) == is_back) {
+            code = add_binding(&building, &sources[building.binding->source], err);
+        }
     }
     if (ret->n_variables > 0) {
         qsort(ret->variables, ret->n_variables, sizeof(*ret->variables), compare_entries);

@@ -8,6 +8,7 @@
 enum {
     RUN_BINDINGS_MAX = 256,
     RUN_SECRETS_MAX = 100,
+    RUN_OMISSION_TEXT = 1024,
     RUN_FILES_MAX = 64,               /* each file keeps three descriptors open */
     RUN_VARIABLE_MAX = 128 * 1024 - 1 /* Linux's limit on the text NAME=VALUE */
 };
@@ -45,6 +46,7 @@ struct run_values {
     struct secret *variables; /* sorted texts of the form NAME=VALUE, each followed by a NUL */
     size_t n_variables;
     struct secret files[RUN_FILES_MAX]; /* parallel to the plan's `paths` */
+    char omission[RUN_OMISSION_TEXT];   /* a sentence about a key that can be no variable, or "" */
 };
 
 /* `sources` is parallel to the plan's `ids`. An error names secrets and keys, but never a value.

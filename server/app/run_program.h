@@ -34,9 +34,16 @@ struct run_user {
 MUSTCHECK enum errc run_user_find(const char *text, struct run_user *ret, struct err *err);
 void run_user_fini(struct run_user *user);
 
+/* Who may read the files of --file. */
+struct run_access {
+    const struct run_user *owner; /* borrowed */
+    mode_t mode;
+};
+
 struct run_program {
     char *const *arguments; /* borrowed; ends with NULL */
     struct run_user user;
+    struct run_access files;
 };
 
 /* Returns how many bytes the system leaves for further variables. */

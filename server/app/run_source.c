@@ -34,6 +34,7 @@ struct run_source {
     struct followed followed[RUN_SECRETS_MAX];
     uint64_t retry_ms;
     enum errc watch_problem;
+    char omission[RUN_OMISSION_TEXT]; /* the one that was reported last */
 
     int wake_fd;
     /* The thread waits in a long poll, so the main thread interrupts it when a retry is due. */
@@ -89,6 +90,18 @@ static enum errc fetch(struct run_source *source, size_t index, struct secret_va
     return secret_value_fetch(source->client, &reference, ret, err);
 }
 
+static enum errc build_values(struct run_source *source, struct run_values *ret, struct err *err) {
+    const enum errc code = run_values_build(source->plan, source->values, ret, err);
+
+    if (code == OK && strcmp(source->omission, ret->omission) != 0) {
+        memcpy(source->omission, ret->omission, sizeof(source->omission));
+        if (ret->omission[0] != '\0') {
+            print(stderr, "redoubt: %s.\n", ret->omission);
+        }
+    }
+    return code;
+}
+
 enum errc run_source_read(struct run_source *source, struct run_values *ret, struct err *err) {
     for (size_t i = 0; i < source->plan->n_ids; i++) {
         const enum errc code = fetch(source, i, &source->values[i], err);
@@ -102,7 +115,7 @@ enum errc run_source_read(struct run_source *source, struct run_values *ret, str
                   source->plan->ids[i], origin.region);
         }
     }
-    return run_values_build(source->plan, source->values, ret, err);
+    return build_values(source, ret, err);
 }
 
 /* --- the thread --- */
@@ -166,7 +179,7 @@ static enum errc adopt(struct run_source *source, size_t first, size_t end,
     enum errc code;
 
     swap_candidates(source, first, end);
-    code = run_values_build(source->plan, source->values, &built, err);
+    code = build_values(source, &built, err);
     if (code != OK) {
         run_values_fini(&built);
         swap_candidates(source, first, end);

@@ -2,6 +2,7 @@
 
 #include "base/print.h"
 #include "base/world.h"
+#include "server/app/group_sentinel.h"
 #include "server/app/process_tree.h"
 #include "server/app/run_cleaner.h"
 #include "server/app/run_source.h"
@@ -39,6 +40,7 @@ struct supervisor {
     const struct run_watch_options *watch;
     struct run_files *files;
     struct run_cleaner cleaner;
+    struct group_sentinel sentinel;
     struct run_source *source;
     int signal_fd, source_fd;
     bool has_terminal;
@@ -49,6 +51,7 @@ struct supervisor {
     struct run_values values; /* the files' contents, and the variables for the next start */
     struct run_values news;   /* newer values, whose files have not been written yet */
     bool has_news, has_write_failed;
+    uint64_t news_due_ms, news_earliest_ms; /* see change_delay_due */
     bool needs_restart, needs_signal;
     uint64_t no_restart_until_ms; /* the program may be shutting down at the user's request */
     struct restart restart;
@@ -88,6 +91,7 @@ static void suffer(int number) {
 static _Noreturn void finish(struct supervisor *self, int status) {
     run_files_free(self->files);
     run_cleaner_stop(&self->cleaner);
+    group_sentinel_stop(&self->sentinel);
     if (WIFSIGNALED(status)) {
         suffer(WTERMSIG(status));
         _exit(SIGNAL_STATUS + WTERMSIG(status));
@@ -139,6 +143,8 @@ static void reap(struct supervisor *self) {
             }
         } else if (pid == self->cleaner.pid) {
             self->cleaner.pid = 0;
+        } else if (pid == self->sentinel.pid) {
+            self->sentinel.pid = 0;
         }
     }
 }
@@ -177,8 +183,12 @@ static void handle_signals(struct supervisor *self) {
             continue;
         }
         note_wish_to_end(self, number);
+        const bool is_for_group = group_sentinel_has_received(&self->sentinel, number);
+
+        /* The program may have left its group. */
         if (self->pid != 0 && !has_reached_program(self, &info)) {
-            (void)kill(self->pid, number);
+            (void)kill(is_for_group && getpgid(self->pid) == self->pid ? -self->pid : self->pid,
+                       number);
         }
     }
     reap(self);
@@ -211,6 +221,7 @@ static void apply_news(struct supervisor *self) {
     self->values = self->news;
     self->news = (struct run_values){.variables = NULL};
     self->has_news = self->has_write_failed = false;
+    self->news_earliest_ms = 0;
 }
 
 static void begin_restart(struct supervisor *self) {
@@ -258,12 +269,36 @@ static void continue_restart(struct supervisor *self) {
     wake_at(self, now_ms() + SCAN_MS + (now_ms() - restart->began_ms) / 32);
 }
 
-static void follow_changes(struct supervisor *self) {
+static bool are_same(const struct supervisor *self, const struct run_values *a,
+                     const struct run_values *b) {
+    bool is_same = run_values_same_variables(a, b);
+
+    for (size_t i = 0; is_same && i < self->plan->n_paths; i++) {
+        is_same = run_values_same_file(a, b, i);
+    }
+    return is_same;
+}
+
+/* Only a value that differs begins or prolongs the wait. */
+static void take_news(struct supervisor *self) {
+    AUTO(run_values_fini) struct run_values taken = {.variables = NULL};
     uint64_t next_ms;
 
-    self->has_news = run_source_take(self->source, &self->news, &next_ms) || self->has_news;
+    if (run_source_take(self->source, &taken, &next_ms) &&
+        !are_same(self, &taken, self->has_news ? &self->news : &self->values)) {
+        run_values_fini(&self->news);
+        self->news = taken;
+        taken = (struct run_values){.variables = NULL};
+        self->has_news = true;
+        self->news_due_ms = change_delay_due(&self->watch->delay, self->plan->n_ids, now_ms(),
+                                             &self->news_earliest_ms);
+    }
     wake_at(self, next_ms);
-    if (self->has_news) {
+}
+
+static void follow_changes(struct supervisor *self) {
+    take_news(self);
+    if (self->has_news && is_due(self, self->news_due_ms)) {
         apply_news(self);
     }
     if (self->restart.is_running) {
@@ -302,7 +337,10 @@ static enum errc catch_signals(struct supervisor *self, struct err *err) {
 
 static enum errc prepare(struct supervisor *self, const struct app_options *client,
                          struct err *err) {
-    enum errc code = run_files_new(self->plan, &self->program->user, &self->files, err);
+    if (!self->has_terminal) {
+        group_sentinel_start(&self->sentinel); /* first, so that it has none of our descriptors */
+    }
+    enum errc code = run_files_new(self->plan, &self->program->files, &self->files, err);
 
     code = code == OK ? run_cleaner_start(self->files, &self->cleaner, err) : code;
     code = code == OK ? run_source_new(self->plan, client, &self->source, err) : code;

@@ -4,10 +4,11 @@
  *
  * On a terminal the program shares our process group, so that Ctrl-C, job control and pipelines
  * work as they do without us. Elsewhere it has its own group, so that a signal for our group
- * reaches it only once. */
+ * reaches it only once. We then pass such a signal on to its whole group. */
 #ifndef SERVER_APP_RUN_SUPERVISOR_H
 #define SERVER_APP_RUN_SUPERVISOR_H
 
+#include "server/app/change_delay.h"
 #include "server/app/run_plan.h"
 #include "server/app/run_program.h"
 
@@ -19,6 +20,7 @@ struct run_watch_options {
      */
     int signal;
     uint64_t stop_ms; /* the time from SIGTERM to SIGKILL in a restart */
+    struct change_delay delay;
 };
 
 /* Ends this process with the program's exit status or signal. A failure is printed, and ends the

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -53,10 +54,10 @@ static const struct {
 
 bool variable_name_is_valid(const char *name) {
     const size_t len =
-        strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_");
+        strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-");
 
     return len > 0 && len <= VARIABLE_NAME_MAX && name[len] == '\0' &&
-           (name[0] < '0' || name[0] > '9');
+           strchr("0123456789.-", name[0]) == NULL;
 }
 
 static bool matches(const char *pattern, size_t len, const char *name) {
@@ -72,7 +73,13 @@ static bool matches(const char *pattern, size_t len, const char *name) {
     return name_len == len && strncasecmp(name, pattern, len) == 0;
 }
 
-const char *variable_name_danger(const char *name) {
+const char *variable_name_danger(const char *given) {
+    char name[VARIABLE_NAME_MAX + 1];
+
+    (void)snprintf(name, sizeof(name), "%s", given);
+    for (char *at = name; (at = strpbrk(at, ".-")) != NULL;) {
+        *at = '_';
+    }
     for (size_t i = 0; i < ARRAY_LEN(dangers); i++) {
         for (const char *at = dangers[i].patterns; *at != '\0'; at += strspn(at, " ")) {
             const size_t len = strcspn(at, " ");

@@ -34,7 +34,8 @@ static enum errc run_agent(struct cli *cli, struct err *err) {
                                     .state_folder = arg_text(cli, "state"),
                                     .systemctl = arg_text(cli, "systemctl"),
                                     .restart_interval_ms =
-                                        (uint64_t)arg_number(cli, "restart-interval") * 1000};
+                                        (uint64_t)arg_number(cli, "restart-interval") * 1000,
+                                    .delay = change_delay_of(cli)};
 
     if (options.client.timeout_ms == 0) {
         options.client.timeout_ms = DEFAULT_TIMEOUT_MS;
@@ -58,7 +59,7 @@ const struct command agent_commands[] = {
                   OPT(ARG_DURATION, "restart-interval", "DURATION",
                       "Restart a unit no sooner than this after its start", .initial = "3s",
                       .max = 86400),
-                  OPT_APP,
+                  OPT_CHANGE_DELAY, OPT_APP,
                   OPT(ARG_FILE, "socket", "PATH",
                       "Listen on PATH and PATH-once, unless systemd passes the sockets"),
                   OPT(ARG_FOLDER, "state", "FOLDER",

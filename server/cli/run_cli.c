@@ -55,13 +55,17 @@ static int find_signal(const char *text) {
 }
 
 static enum errc read_watch(struct cli *cli, struct run_watch_options *ret, struct err *err) {
+    static const char *const need_watch[] = {"signal", "stop-timeout", "settle", "spread"};
     const char *name = arg_text(cli, "signal");
 
     *ret = (struct run_watch_options){.is_on = arg_on(cli, "watch"),
                                       .signal = name != NULL ? find_signal(name) : RUN_RESTART,
-                                      .stop_ms = (uint64_t)arg_number(cli, "stop-timeout") * 1000};
-    if (!ret->is_on && (name != NULL || arg_given(cli, "stop-timeout"))) {
-        return cli_usage(cli, err, "--%s needs --watch", name != NULL ? "signal" : "stop-timeout");
+                                      .stop_ms = (uint64_t)arg_number(cli, "stop-timeout") * 1000,
+                                      .delay = change_delay_of(cli)};
+    for (size_t i = 0; !ret->is_on && i < ARRAY_LEN(need_watch); i++) {
+        if (arg_given(cli, need_watch[i])) {
+            return cli_usage(cli, err, "--%s needs --watch", need_watch[i]);
+        }
     }
     if (name != NULL && ret->signal == 0 && strcmp(name, "none") != 0) {
         return cli_usage(cli, err, "'%.100s' is not a signal. Give a name such as HUP, or none",
@@ -72,6 +76,26 @@ static enum errc read_watch(struct cli *cli, struct run_watch_options *ret, stru
                            "--signal needs --file, because only a restart can change a program's "
                            "variables")
                : OK;
+}
+
+/* *owner is used only with --file-owner. */
+static enum errc read_access(struct cli *cli, struct run_program *program, struct run_user *owner,
+                             struct err *err) {
+    const char *mode = arg_text(cli, "file-mode");
+    const bool has_owner = arg_given(cli, "file-owner");
+
+    program->files = (struct run_access){.owner = has_owner ? owner : &program->user,
+                                         .mode = (mode_t)strtoul(mode, NULL, 8)};
+    if ((has_owner || arg_given(cli, "file-mode")) && !arg_given(cli, "file")) {
+        return cli_usage(cli, err, "--file-%s needs --file", has_owner ? "owner" : "mode");
+    }
+    if (strlen(mode) < 3 || strlen(mode) > 4 || mode[strspn(mode, "01234567")] != '\0' ||
+        (program->files.mode & ~0755U) != 0) {
+        return cli_usage(
+            cli, err,
+            "--file-mode must be an octal mode such as 0440, with which only the owner may write");
+    }
+    return has_owner ? run_user_find(arg_text(cli, "file-owner"), owner, err) : OK;
 }
 
 static void end_at_once(int number) {
@@ -111,10 +135,12 @@ static enum errc run_run(struct cli *cli, struct err *err) {
     const struct app_options options = app_options_of(cli);
     size_t n_words;
     struct run_program program = {.arguments = arg_words(cli, "command", &n_words)};
+    AUTO(run_user_fini) struct run_user owner = {.is_set = false};
     struct run_watch_options watch;
     enum errc code = read_plan(cli, &plan, err);
 
     code = code == OK ? read_watch(cli, &watch, err) : code;
+    code = code == OK ? read_access(cli, &program, &owner, err) : code;
     if (code == OK && arg_given(cli, "user")) {
         code = run_user_find(arg_text(cli, "user"), &program.user, err);
     }
@@ -141,11 +167,15 @@ const struct command run_commands[] = {
      .args = ARGS(
          OPT(ARG_TEXT, "env", "NAME=SECRET", "Set a variable. May be repeated", IS_REPEATED),
          OPT(ARG_SECRET, "env-from", "SECRET",
-             "Set a variable for each key of a JSON value. May be repeated", IS_REPEATED),
+             "Set a variable for each key of a JSON value. May be repeated, and a later one wins",
+             IS_REPEATED),
          OPT(ARG_TEXT, "prefix", "TEXT", "Put this text before the names that --env-from sets"),
          OPT(ARG_TEXT, "file", "PATH=SECRET",
              "Provide a file that lies in memory and goes with the program. May be repeated",
-             IS_REPEATED),
+             IS_REPEATED, .keeps_abbreviations = true),
+         OPT(ARG_TEXT, "file-owner", "USER[:GROUP]",
+             "Give the files to this user (default: the program's user)"),
+         OPT(ARG_TEXT, "file-mode", "MODE", "The permissions of the files", .initial = "0400"),
          OPT_SWITCH("watch", "Restart the program when a value changes"),
          OPT(ARG_TEXT, "signal", "SIGNAL",
              "If only files have changed, send this signal instead of restarting: HUP, USR1 or "
@@ -153,6 +183,7 @@ const struct command run_commands[] = {
          OPT(ARG_DURATION, "stop-timeout", "DURATION",
              "In a restart, kill the program this long after SIGTERM", .initial = "10s", .min = 1,
              .max = 86400),
+         OPT_CHANGE_DELAY,
          OPT(ARG_TEXT, "user", "USER[:GROUP]", "Run the program as this user. Needs root"), OPT_APP,
          OPERAND(ARG_TEXT, "command", "COMMAND", "The program and its arguments", IS_REPEATED,
                  .ends_options = true)),

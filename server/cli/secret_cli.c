@@ -160,6 +160,28 @@ static enum errc print_secret(struct cli *cli, void *arg, json_t *row, struct er
     return OK;
 }
 
+static enum errc print_unless_deleted(struct cli *cli, void *arg, json_t *row, struct err *err) {
+    return member_get(row, "DeletedDate") != NULL ? OK : print_secret(cli, arg, row, err);
+}
+
+/* A grant for a prefix allows only BrowseSecrets. If that shows nothing either, the first refusal
+ * is the better message. */
+static enum errc list_granted(struct cli *cli, struct app_client *client, struct listing listing,
+                              const char *prefix, struct err *err) {
+    struct err why;
+
+    listing.target = "secretsmanager.BrowseSecrets";
+    listing.each = arg_on(cli, "deleted") ? print_secret : print_unless_deleted;
+    (void)json_object_del(cli->request, "Filters");
+    member_set_text(cli->request, "Prefix", prefix);
+    const enum errc code = each_row(cli, client, &listing, &why);
+
+    if (code != OK && ((const struct pager *)listing.arg)->n_rows > 0) {
+        *err = why;
+    }
+    return code == OK ? OK : err->code;
+}
+
 static enum errc run_list(struct cli *cli, struct err *err) {
     AUTO(app_client_release) struct app_client *client = NULL;
     const char *prefix = arg_given(cli, "prefix") ? arg_text(cli, "prefix") : "";
@@ -197,6 +219,9 @@ static enum errc run_list(struct cli *cli, struct err *err) {
                    json_pack("[{s:s,s:[s]}]", "Key", "name", "Values", prefix));
     }
     code = each_row(cli, client, &listing, err);
+    if (code == ERR_ACCESS_DENIED && !is_at_risk && pager.n_rows == 0) {
+        code = list_granted(cli, client, listing, prefix, err);
+    }
     if (code == OK || pager.n_rows > 0) {
         pager_end(cli, &pager);
     }

@@ -51,11 +51,13 @@ struct dev_options {
     const char *account;
     const char *bind;            /* address that everything binds to */
     const char *lambda_endpoint; /* may be NULL */
+    const char *other_services;  /* the URL of another emulator; may be NULL */
     unsigned port;
     unsigned nodes;            /* per region; 0 keeps the existing number, or means 1 */
     unsigned throttle_percent; /* the share of AWS's request rates; 0 means no limit */
     bool tls;                  /* the APIs speak TLS, with the nodes' certificates */
     bool is_test;              /* --test: see server/dev/test/test_mode.h */
+    bool takes_any_key;
     bool is_account_given;
     bool is_json;      /* announce readiness by a line of JSON */
     bool stops_on_eof; /* stop when standard input ends */

@@ -185,8 +185,8 @@ static void write_json(struct buf *line, const struct dev *dev) {
         write_text(line, ",\"ca_bundle\":", text);
     }
     if (dev->options->is_test) {
-        buf_append_str(line, ",\"access_key_id\":\"" DEV_TEST_KEY "\""
-                             ",\"secret_access_key\":\"" DEV_TEST_KEY "\"");
+        buf_append_str(line, ",\"access_key_id\":\"" TEST_ACCESS_KEY "\""
+                             ",\"secret_access_key\":\"" TEST_ACCESS_KEY "\"");
     }
     buf_append_str(line, "}\n");
 }

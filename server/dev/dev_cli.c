@@ -68,6 +68,10 @@ static enum errc check_dev(struct cli *cli, struct err *err) {
     if (arg_on(cli, "stop-on-eof") && (fcntl(STDIN_FILENO, F_GETFL) & O_PATH) != 0) {
         return cli_usage(cli, err, "--stop-on-eof needs an open standard input, such as a pipe");
     }
+    if (!arg_on(cli, "test") && (arg_on(cli, "any-key") || arg_given(cli, "other-services"))) {
+        return cli_usage(cli, err, "--%s needs --test",
+                         arg_on(cli, "any-key") ? "any-key" : "other-services");
+    }
     if (check_seed(cli, err) != OK || check_lambda_endpoint(cli, err) != OK) {
         return err->code;
     }
@@ -100,6 +104,8 @@ static enum errc run_dev(struct cli *cli, struct err *err) {
         .account = arg_text(cli, "account"),
         .bind = bind_of(cli),
         .lambda_endpoint = arg_text(cli, "lambda-endpoint"),
+        .other_services = arg_text(cli, "other-services"),
+        .takes_any_key = arg_on(cli, "any-key"),
         .port = (unsigned)arg_number(cli, "port"),
         .nodes = (unsigned)arg_number(cli, "nodes"),
         .throttle_percent = (unsigned)arg_number(cli, "throttle"),
@@ -138,7 +144,7 @@ const struct command dev_commands[] = {
              .initial = "7401", .min = 0, .max = UINT16_MAX),
          OPT(ARG_FOLDER, "data", "DIR", "The data folder", .initial = DEV_DEFAULT_DATA),
          OPT(ARG_TEXT, "account", "ACCOUNT", "The account of the access key",
-             .initial = "123456789012"),
+             .initial = "123456789012", .keeps_abbreviations = true),
          OPT(ARG_TEXT, "bind", "ADDRESS",
              "The address to listen on. With --test, $" DEV_BIND_VARIABLE " replaces the default",
              .initial = "127.0.0.1"),
@@ -148,6 +154,9 @@ const struct command dev_commands[] = {
          OPT_SWITCH("test", "Be a test double: one port, the key test/test and a control API"),
          OPT(ARG_FILE, "seed", "FILE",
              "With --test: secrets, groups and users to load at the start and after each reset"),
+         OPT_SWITCH("any-key", "With --test: treat an unknown access key as the account's root"),
+         OPT(ARG_TEXT, "other-services", "URL",
+             "With --test: pass the services that Redoubt lacks to this emulator"),
          OPT_SWITCH("json", "Print one line of JSON when ready, and all else to standard error"),
          OPT(ARG_FILE, "env-file", "PATH", "Write the shell's exports to this file when ready"),
          OPT_SWITCH("stop-on-eof", "Stop when standard input ends"),

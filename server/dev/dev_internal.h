@@ -6,6 +6,7 @@
 #include "base/errc.h"
 #include "base/limits.h"
 #include "net/link_faults.h"
+#include "net/test_controls.h"
 #include "server/dev/dev.h"
 
 #include <stdbool.h>
@@ -27,8 +28,7 @@ enum {
     DEV_OWN_MAX = 256,                     /* the user's own settings: more than there are */
 };
 
-#define DEV_LOCK     "lock"
-#define DEV_TEST_KEY "test" /* the access key of --test, and its secret too */
+#define DEV_LOCK "lock"
 
 /* What was done to a node on purpose. */
 enum dev_fault { DEV_NO_FAULT, DEV_KILLED, DEV_PAUSED };

@@ -242,7 +242,7 @@ static enum errc create_test_key(const char *path, const char *account, struct e
     if (strlen(account) != ACCOUNT_DIGITS || strspn(account, "0123456789") != ACCOUNT_DIGITS) {
         return err_set(err, ERR_INVALID_PARAMETER, "An account ID must have 12 digits.");
     }
-    (void)snprintf(line, sizeof(line), DEV_TEST_KEY " " DEV_TEST_KEY " %s\n", account);
+    (void)snprintf(line, sizeof(line), TEST_ACCESS_KEY " " TEST_ACCESS_KEY " %s\n", account);
     return key_file_create(path, KEY_FILE_PRIVATE, line, strlen(line), err);
 }
 

@@ -46,7 +46,7 @@ set(ALL bare_debian false_alarms helm install kit_downloads packages portable
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
 set(WITHOUT_SANITIZERS bare_debian production agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
     dev_moves dev_nodes directory false_alarms faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
-    install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
+    install js kit_cli kit_downloads kit_guide kit_neighbours kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
     guarantees soak tools_vault upgrade portable witness_losses witness_secrecy ${CLIENTS})
@@ -103,7 +103,7 @@ needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd produc
 needs("mmdebstrap;mount" bare_debian)
 needs("mount;procps;binutils" helm)
 needs("lintian;curl;jq" packages)
-needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
+needs("cpio;iproute2;mount;qemu-user-static;python3-pip;python3-venv;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)

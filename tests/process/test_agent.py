@@ -37,7 +37,7 @@ class Agent(contextlib.AbstractContextManager):
         self.env = {**without(env, "REDOUBT_ENDPOINTS", "NOTIFY_SOCKET"), "REDOUBT_MACHINE_DIR": str(self.folder / "machine"),
                     "NOTIFY_SOCKET": str(self.folder / "notify")}
         self.command = [BINARY, "agent", "--socket", self.folder / "secrets", "--state", self.folder / "state", "--systemctl",
-                        self.folder / "systemctl", "--restart-interval", "0", *options]
+                        self.folder / "systemctl", "--restart-interval", "0", "--settle", "0", *options]
         (self.folder / "systemctl").write_text(SYSTEMCTL)
         (self.folder / "systemctl").chmod(0o700)
         (self.folder / "calls").touch()
@@ -133,6 +133,22 @@ def test_values_are_served_exactly_and_are_not_stored(agent, api):
         largest, "canary é\n".encode(), b"tilde", b"alias", b""]
     assert [path for path in agent.folder.rglob("*") if path.is_file() and b"canary" in path.read_bytes()] == []
     assert {(agent.folder / name).stat().st_mode & 0o777 for name in ("secrets", "secrets-once", "state/deliveries.json")} == {0o600}
+
+
+def test_two_changes_in_a_row_cause_one_restart(region, api):
+    for name in ("pair/certificate", "pair/key"):
+        api.create_secret(Name=name, SecretString="old")
+    with Agent(region.environment(), "--settle", "8s") as agent:
+        agent.load("web.service", "pair~certificate", "pair~key")
+        agent.settle(api)
+        api.put_secret_value(SecretId="pair/certificate", SecretString="new")
+        agent.settle(api)  # a unit with one secret does not wait
+        assert agent.restarts("web.service") == 0
+        api.put_secret_value(SecretId="pair/key", SecretString="new")
+        eventually(lambda: agent.restarts("web.service"))
+        assert agent.load("web.service", "pair~certificate", "pair~key") == [b"new", b"new"]
+        agent.settle(api)
+        assert agent.restarts("web.service") == 1
 
 
 def test_failures_are_refused_with_a_reason(agent, api):

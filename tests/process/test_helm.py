@@ -62,7 +62,8 @@ class Site:
         (self.folder / "packaging").symlink_to(CHART.parents[1])
         page.put_aws_cli(self.folder)
         kubectl = f'setpriv --pdeathsig=KILL {cluster.conda}/bin/kubectl "$@"'  # the page's reader forwards the port again when it has ended
-        page.put_program(self.folder, "kubectl", f'while [ "$1" = port-forward ]; do {kubectl} 2>/dev/null; sleep 0.2; done\nexec {kubectl}')
+        page.put_program(self.folder, "kubectl",
+                         f'while [ "$1" = port-forward ] && kill -0 $PPID; do {kubectl} 2>/dev/null; sleep 0.2; done\nexec {kubectl}')
         page.put_program(self.folder, "helm", f'case $1 in install|upgrade) set -- "$@" {SMALL};; esac\nexec {cluster.conda}/bin/helm "$@"')
         self.shell = page.Shell(self.folder)
         self.shell.run(f"export HOME={self.folder} KUBECONFIG={self.folder}/kubeconfig NO_PROXY='*' no_proxy='*'; unset REQUESTS_CA_BUNDLE")

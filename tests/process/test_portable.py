@@ -8,6 +8,9 @@ import shutil
 import socket
 import subprocess
 import sys
+import tempfile
+import textwrap
+import time
 
 import pytest
 
@@ -193,6 +196,22 @@ def test_keys_are_exchanged_with_x25519mlkem768(launcher, monkeypatch):
 def test_a_copied_launcher_says_what_is_missing(launcher, tmp_path):
     done = subprocess.run([shutil.copy(launcher, tmp_path), "version"], capture_output=True, text=True)
     assert done.returncode == 127 and "ld.so: No such file" in done.stderr and "symbolic link" in done.stderr
+
+
+def test_the_wheel_is_enough_for_a_failover_test(dist):
+    """The user has a Python, and neither root's rights nor a program on the PATH. The guide supplies the test."""
+    nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] * (os.geteuid() == 0)
+    guide = (HERE.parents[1] / "docs/testing.md").read_text()
+    with tempfile.TemporaryDirectory() as folder:
+        os.chmod(folder, 0o777)
+        wheel = shutil.copy(one(dist, f"*{PROCESSORS[NATIVE]}.whl"), folder)
+        pathlib.Path(folder, "test_failover.py").write_text(textwrap.dedent(re.search(r"(?s)    # test_failover.py\n.*?\n\n", guide)[0]))
+        env = {name: value for name, value in os.environ.items() if not name.startswith(("REDOUBT", "PYTHON"))} | {"HOME": folder}
+        began = time.monotonic()
+        run(*nobody, "/usr/bin/python3", "-m", "venv", "venv", cwd=folder, env=env)
+        run(*nobody, "venv/bin/pip", "install", "--disable-pip-version-check", wheel, cwd=folder, env=env)
+        assert "1 passed" in run(*nobody, "/usr/bin/env", "-i", f"HOME={folder}", "venv/bin/pytest", cwd=folder)
+        print(f"From a bare Python to a passed test: {time.monotonic() - began:.1f} s")
 
 
 def test_the_checksums_cover_every_file(dist):

@@ -1,15 +1,19 @@
 """`redoubt run` (docs/run.md)."""
 import contextlib
+import ctypes
+import http.server
 import json
 import os
 import pathlib
 import pty
+import re
 import resource
 import select
 import shlex
 import signal
 import subprocess
 import tempfile
+import threading
 import time
 import uuid
 
@@ -124,6 +128,36 @@ def test_values_arrive_byte_for_byte(env, api):
     assert run(env, "run", "--watch", "--env", "PW=word", "-h").stdout.startswith(b"usage: redoubt run")
 
 
+def test_names_and_later_sources(env, api):
+    shared = create(api, {"A": "shared", "B": "shared", "C": "shared", "api-key": "k", "db.url": "u", "x=y": "odd", "PATH": "p"})
+    options = ["--env", "C=word", "--env-from", shared, "--env-from", create(api, {"B": "own", "C": "own"}), "--env", f"my.path={shared}#PATH"]
+    expected = {b"A": b"shared", b"B": b"own", b"C": b"hunter2", b"api-key": b"k", b"db.url": b"u", b"my.path": b"p", b"PATH": env["PATH"].encode()}
+    found = variables(env, *options)
+    assert expected.items() <= found.items() and b"x" not in found
+    assert b"'x=y'" in run(env, "run", *options, "true").stderr and run(env, "run", *options, "--env", f"X={shared}#x=y", "true").stderr == b""
+
+
+@pytest.mark.parametrize("token", ["TOKEN", "TOKEN_FILE"])
+def test_the_credentials_of_a_container(env, tmp_path, token):
+    class Endpoint(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            key = {"AccessKeyId": env["AWS_ACCESS_KEY_ID"], "SecretAccessKey": env["AWS_SECRET_ACCESS_KEY"], "Expiration": "2099-01-01T00:00:00Z"}
+            self.send_response(200 if self.headers["Authorization"] == "open" else 401)
+            self.end_headers()
+            self.wfile.write(json.dumps(key).encode())
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Endpoint) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        (tmp_path / "token").write_text("open")
+        bare = {**without(env, "AWS_ACCESS", "AWS_SECRET"), "AWS_CONTAINER_CREDENTIALS_FULL_URI": f"http://127.0.0.1:{server.server_port}/key"}
+        given = {f"AWS_CONTAINER_AUTHORIZATION_{token}": "open" if token == "TOKEN" else str(tmp_path / "token")}
+        assert variables(bare | given, "--env", "PW=word")[b"PW"] == b"hunter2"
+        assert "HTTP status 401" in refusal(bare, "run", "--env", "PW=word", "true", status=125)
+        bare["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://credentials.invalid/key"
+        assert "must be an https URL" in refusal(bare, "run", "--env", "PW=word", "true", status=125)
+        server.shutdown()
+
+
 def test_the_program_does_not_start_without_all_its_secrets(env, api, tmp_path):
     def keys(*names):
         return ["--env-from", create(api, {name: "hunter2" for name in names})]
@@ -135,13 +169,10 @@ def test_the_program_does_not_start_without_all_its_secrets(env, api, tmp_path):
         (["--env", "A=word#k"], 125, "not a JSON object"),
         (["--env-from", "word"], 125, "not a JSON object"),
         (["--env", f"A={create(api, b'hunter2' + bytes(1))}"], 125, "NUL byte"),
-        (keys("db-host"), 125, "'db-host'"),
-        (keys("A=B"), 125, "cannot be the name"),
         (keys("PATH\0x"), 125, "not a JSON object"),
-        (keys("PW"), 125, "PW would be set twice"),
         (keys("PRELOAD") + ["--prefix", "LD_"], 125, "may not set LD_PRELOAD"),
         *((keys(name), 125, f"may not set {name},")
-          for name in ("LD_PRELOAD", "PATH", "BASH_ENV", "NODE_OPTIONS", "https_proxy", "SUDO_ASKPASS")),
+          for name in ("LD_PRELOAD", "PATH", "BASH_ENV", "NODE_OPTIONS", "https_proxy", "https.proxy", "SUDO_ASKPASS")),
         ([f"--env=V{n}={large}" for n in range(100)], 125, "variables exceed"),
         (["--file", f"{tmp_path}/taken=word"], 125, "exists already"),
         (["--file", f"{tmp_path}/no/file=word"], 125, "Create the folder"),
@@ -153,6 +184,9 @@ def test_the_program_does_not_start_without_all_its_secrets(env, api, tmp_path):
         (["--env", "1A=word"], 2, "not the name of a variable"),
         (["--env", "word"], 2, "NAME=SECRET"),
         ([f"--env=V{n}=s{n}" for n in range(100)], 2, "at most 100 secrets"),
+        (["--file-mode", "0666"], 2, "only the owner may write"),
+        (["--file-owner", "no-such-user"], 125, "no user"),
+        (["--spread", "1m"], 2, "needs --watch"),
         (["--signal", "HUP"], 2, "needs --watch"),
         (["--watch", "--signal", "HOP"], 2, "not a signal")]
     for options, status, words in cases:
@@ -198,6 +232,19 @@ def test_signals_pass_through(env, mode):
         assert program.line() == "usr1"
         program.terminate()
         assert (program.wait(WAIT_SECONDS), program.stdout.read()) == (7, b"")
+
+
+@pytest.mark.parametrize("send, survives", [(os.killpg, False), (os.kill, True)])
+def test_only_a_signal_for_the_group_reaches_the_children(env, mode, send, survives):
+    """The shell runs its trap only when its child has ended."""
+    with Running(env, *mode, script="trap 'exit 7' TERM; sh -c 'echo $$; exec sleep 100'") as program:
+        child = int(program.line())
+        send(program.pid, signal.SIGTERM)
+        if survives:
+            time.sleep(0.3)
+            assert state(child) != "Z"
+            os.kill(child, signal.SIGKILL)
+        assert program.wait(WAIT_SECONDS) == 7
 
 
 def test_ctrl_c_and_job_control_on_a_terminal(env, tmp_path):
@@ -300,8 +347,8 @@ def test_a_path_is_exclusive_and_leftovers_are_removed(env):
             pid = int(program.line())
             assert "another `redoubt run`" in refusal(env, "run", "--file", f"{folder}/file=word", "--", "true", status=125)
             run(env, "run", "--file", f"{folder}/other=word", "--", "true")
-            [cleaner] = set(children(program.pid)) - {pid}
-            os.kill(cleaner, signal.SIGKILL)
+            for helper in set(children(program.pid)) - {pid}:
+                os.kill(helper, signal.SIGKILL)
         eventually(lambda: state(pid) == "Z")
         assert pathlib.Path(folder, "file").read_text() == "hunter2" and not os.readlink(f"{folder}/file").startswith("/")
         assert run(env, "run", "--file", f"{folder}/file=word", "--", "cat", f"{folder}/file").stdout == b"hunter2"
@@ -390,6 +437,42 @@ def test_files_can_change_without_a_signal(env, api, tmp_path):
         assert (program.communicate(b"\n", WAIT_SECONDS)[0], program.returncode) == (b"2", 0)
 
 
+def test_two_changes_arrive_together_and_the_folder_gets_an_event(env, api, tmp_path):
+    names, libc = [create(api, "1"), create(api, "1")], ctypes.CDLL(None)
+    options = [f"--file={tmp_path}/{i}={name}" for i, name in enumerate(names)]
+    with Running(env, *options, "--watch", "--settle", "3s", script=f"echo $(cat {tmp_path}/[01]); {IDLE}") as program:
+        assert program.line() == "11"
+        with open(libc.inotify_init1(os.O_NONBLOCK), "rb", buffering=0) as events:
+            assert libc.inotify_add_watch(events.fileno(), bytes(tmp_path), 0x80) > 0  # IN_MOVED_TO
+            for name in names:
+                put(api, name, "2")
+                time.sleep(0.5)
+            assert program.line() == "22"
+            assert re.findall(rb"[01](?=\0{15})", events.read(4096)) == [b"0", b"1"]
+        assert sorted(path.name for path in tmp_path.glob("*")) == ["0", "1"]
+
+
+def test_restarts_can_be_spread(env, api):
+    name = create(api, "1")
+    with contextlib.ExitStack() as stack:
+        programs = [stack.enter_context(Running(env, "--env", f"A={name}", "--watch", "--spread", "4s", script=f"echo $EPOCHREALTIME; {IDLE}"))
+                    for _ in range(12)]
+        assert all(program.line() for program in programs)
+        put(api, name, "2")
+        times = [float(program.line()) for program in programs]
+    assert max(times) - min(times) > 0.8  # by chance, twelve delays lie closer together once in four million runs
+
+
+@as_root
+def test_workers_of_another_user_can_read_a_file(env):
+    with tempfile.TemporaryDirectory() as folder:
+        os.chmod(folder, 0o755)
+        reader = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "cat", f"{folder}/f"]
+        assert run(env, "run", "--file", f"{folder}/f=word", "--", *reader, status=1).stdout == b""
+        for options in (["--file-owner", str(NOBODY)], ["--file-owner", f"0:{NOBODY}", "--file-mode", "0440"]):
+            assert run(env, "run", "--file", f"{folder}/f=word", *options, "--", *reader).stdout == b"hunter2"
+
+
 def test_a_restart_ends_the_children_and_kills_after_the_timeout(env, api, tmp_path):
     name = create(api, "polite")
     script = f"[ $(cat {tmp_path}/file) = stubborn ] && trap '' TERM; setsid sleep 60 & echo $!; wait"
@@ -427,14 +510,14 @@ def test_a_program_that_is_told_to_end_is_not_restarted(env, api, tmp_path, firs
 
 def test_an_unusable_secret_stops_neither_the_program_nor_other_changes(env, api):
     config, other = create(api, {"A": "1"}), create(api, "1")
-    with Running(env, "--env-from", config, "--env", f"B={other}", "--watch", script=f"echo $A $B; {IDLE}") as program:
+    with Running(env, "--env-from", config, "--env", f"B={other}", "--watch", "--settle", "0", script=f"echo $A $B; {IDLE}") as program:
         assert program.line() == "1 1"
         put(api, config, {"A": "2", "LD_PRELOAD": "x.so"})
         assert "keeps the value" in program.reports("may not set LD_PRELOAD")
-        put(api, config, {"A": "2", "b-c": "x"})
-        program.reports("'b-c'")
         put(api, other, "2")
         assert program.line() == "1 2"
+        put(api, config, {"A": "2", "b c": "x"})
+        assert "left out" in program.reports("'b c'") and program.line() == "2 2"
         api.delete_secret(SecretId=other)
         program.reports(f"cannot read {other}")
         put(api, config, {"A": "3"})

@@ -137,6 +137,22 @@ def test_a_terminal_hides_what_is_typed_and_shows_only_text(env, api):
     assert status == 1 and b"binary" in shown and b"\x1b" not in shown
 
 
+def test_a_grant_for_a_prefix_is_enough_to_list_it(region, env, api):
+    def listed(*words):
+        return [row["Name"] for row in json.loads(run(reader, "secret", "list", *words, "--json").stdout)["SecretList"]]
+
+    names = [f"granted/{n:03}" for n in range(102)]
+    for name in (*names, "granted-not"):
+        api.create_secret(Name=name)
+    api.delete_secret(SecretId=names[0])
+    reader = user_with(region, env, "browser", "GetSecretValue")
+    assert "ListSecrets" in refusal(reader, "secret", "list", "granted/")
+    statement = {"Effect": "Allow", "Action": "redoubt:BrowseSecrets", "Resource": "arn:aws:secretsmanager:*:*:secret:granted/*"}
+    region.client(REGION, service="iam").put_user_policy(UserName="browser", PolicyName="p",
+                                                         PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    assert listed("granted") == listed() == names[1:] and listed("granted/00", "--deleted") == names[:10] and listed("other/") == []
+
+
 def test_list_show_history_delete_and_restore(env, api):
     names = [f"many/{n:03}" for n in range(102)]
     for name in reversed(names):

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 enum {
     WATCH_MS = 1,      /* between two checks of the shared counter of rounds */
@@ -65,6 +66,11 @@ static void take_totals(struct control_call *call) {
     for (size_t i = 0; i < CLOCK_COUNTS; i++) {
         const int64_t total = member_int(call->reply, count_names[i]);
         round->counts[i] += has_baseline ? total - totals->counts[i] : 0;
+        if (has_baseline && total != totals->counts[i] &&
+            strcmp(count_names[i], "keys_deleted") == 0) {
+            atomic_fetch_add(&call->dev->test->controls->n_deleted_keys, 1);
+            round->has_changed_keys = true;
+        }
         totals->counts[i] = total;
     }
     round->has_changed_keys |= has_baseline && key_changes != totals->key_changes;

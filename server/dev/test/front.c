@@ -27,7 +27,7 @@ static void handle(struct exchange *exchange, void *front) {
     }
     if (is_control_path(exchange_request(exchange))) {
         front_control(front, exchange);
-    } else {
+    } else if (!front_others_take(front, exchange)) {
         front_relay(front, exchange);
     }
 }
@@ -51,6 +51,10 @@ enum errc front_open(struct dev *dev, struct err *err) {
     struct err why;
     enum errc code = open_files_raise(err);
 
+    if (code == OK && dev->options->other_services != NULL) {
+        options.body_max = RELAY_RESPONSE_MAX; /* for the objects of S3 */
+        code = front_others_open(&front, dev->options->other_services, err);
+    }
     if (code == OK) {
         options.connections_max = connections_max();
         code = http_server_new(1, &front.server, err);

@@ -14,7 +14,8 @@ struct front {
     struct tls_context *tls; /* NULL without --tls */
     struct control *control;
     struct routing routing;
-    atomic_bool is_closing; /* no request may begin another wait */
+    struct relay_target others; /* the emulator of --other-services, if `is_foreign` is set */
+    atomic_bool is_closing;     /* no request may begin another wait */
 };
 
 /* These handlers run on the front's worker, and take the exchange. */
@@ -23,5 +24,10 @@ struct front {
 void front_relay(struct front *front, struct exchange *exchange);
 /* front_control.c: handles a call of the control API. */
 void front_control(struct front *front, struct exchange *exchange);
+
+/* front_others.c: returns false, and leaves the exchange alone, if the request is for Redoubt. */
+bool front_others_take(struct front *front, struct exchange *exchange);
+
+MUSTCHECK enum errc front_others_open(struct front *front, const char *text, struct err *err);
 
 #endif

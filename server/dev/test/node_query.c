@@ -72,9 +72,9 @@ struct node_query *node_query_begin(const struct dev_node *node, const char *ope
 
 static enum errc write_kms_request(struct buf *out, const char *region, const char *operation,
                                    const json_t *request, struct err *err) {
-    uint8_t key[] = DEV_TEST_KEY;
+    uint8_t key[] = TEST_ACCESS_KEY;
     const struct sigv4_signer signer = {
-        .id = DEV_TEST_KEY, .key = &(struct secret){.data = key, .len = sizeof(key) - 1}};
+        .id = TEST_ACCESS_KEY, .key = &(struct secret){.data = key, .len = sizeof(key) - 1}};
     AUTO(buf_fini) struct buf body;
     struct sigv4_lines lines;
     char target[64];

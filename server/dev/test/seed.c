@@ -1,5 +1,6 @@
 #include "server/dev/test/seed.h"
 
+#include "net/test_controls.h"
 #include "server/dev/test/seed_plan.h"
 #include "server/dev/test/wait.h"
 
@@ -18,8 +19,8 @@ struct loading {
     control_step_fn *next;
     size_t index; /* the current call in the plan */
     uint64_t deadline_ms;
-    bool is_repeated;             /* an earlier attempt at the current call may have taken effect */
-    char key_id[LIMIT_ALIAS + 1]; /* a KMS key that is waiting for its alias, or "" */
+    bool is_repeated; /* an earlier attempt at the current call may have taken effect */
+    bool has_key;     /* a KMS key is waiting for its alias */
 };
 
 enum errc seed_open(struct dev *dev, struct err *err) {
@@ -144,7 +145,7 @@ static enum errc begin_call(struct control_call *call, size_t index) {
     loading->index = index;
     loading->deadline_ms = dev_now_ms() + RETRY_TIMEOUT_MS;
     loading->is_repeated = false;
-    loading->key_id[0] = '\0';
+    loading->has_key = false;
     return send_current(call);
 }
 
@@ -183,9 +184,8 @@ static enum errc take_reply(struct control_call *call) {
     if (call->reply == NULL) {
         return take_failure(call);
     }
-    if (current(call)->kind == SEED_KMS_KEY && loading->key_id[0] == '\0') {
-        (void)snprintf(loading->key_id, sizeof(loading->key_id), "%s",
-                       member_text(call->reply, "KeyMetadata.KeyId"));
+    if (current(call)->kind == SEED_KMS_KEY && !loading->has_key) {
+        loading->has_key = true;
         return send_current(call);
     }
     const enum errc code = check_reply(call);
@@ -200,10 +200,14 @@ static enum errc take_reply(struct control_call *call) {
 static enum errc send_kms_call(struct control_call *call, const struct dev_region *region) {
     const struct loading *loading = call->work;
     const char *alias = member_text(current(call)->request, "AliasName");
-    const bool has_key = loading->key_id[0] != '\0';
+    const bool has_key = loading->has_key;
+    const struct test_key key = test_key_of(region->name, alias);
+    char description[sizeof(TEST_KEY_DESCRIPTION) + LIMIT_ALIAS];
+
+    (void)snprintf(description, sizeof(description), TEST_KEY_DESCRIPTION "%s", alias);
     AUTO(json_text_release)
-    json_t *request = has_key ? MEMBERS("AliasName", alias, "TargetKeyId", loading->key_id)
-                              : MEMBERS("Description", "Created by --seed");
+    json_t *request = has_key ? MEMBERS("AliasName", alias, "TargetKeyId", key.id)
+                              : MEMBERS("Description", description);
 
     return control_ask_kms(call, region, has_key ? "CreateAlias" : "CreateKey", request,
                            take_reply);

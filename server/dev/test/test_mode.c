@@ -22,6 +22,7 @@ enum errc test_mode_open(struct dev *dev, struct err *err) {
     if (code != OK) {
         return code;
     }
+    atomic_store(&test.controls->takes_any_key, dev->options->takes_any_key);
     if (!host_is_loopback(dev->options->bind)) {
         print(stderr,
               "redoubt: warning: the access key of --test is public, so anybody who can reach "

@@ -9,6 +9,7 @@
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
+#include "api/peer/settings_endpoint.h"
 #include "api/peer/snapshot_endpoint.h"
 #include "api/peer/touch_endpoint.h"
 #include "api/request_state.h"
@@ -122,6 +123,9 @@ void probe_for_handle(struct exchange *exchange, const struct service *service) 
     see(exchange);
 }
 void snapshot_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
+void witness_settings_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
 void admin_forwarded_handle(struct exchange *exchange, const struct service *service) {
