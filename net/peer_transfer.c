@@ -52,6 +52,15 @@ static size_t give_body(char *out, size_t size, size_t n, void *arg) {
     return len;
 }
 
+/* Refuses to go back over bytes that were sent. Newer releases of curl remember a refusal, and ask
+ * again before the handle's next request, which has sent nothing yet. */
+static int rewind_body(void *arg, curl_off_t offset, int origin) {
+    const struct transfer *transfer = arg;
+
+    (void)offset, (void)origin;
+    return transfer->sent == 0 ? CURL_SEEKFUNC_OK : CURL_SEEKFUNC_FAIL;
+}
+
 /* A link that is cut takes no connections. */
 static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *address) {
     struct transfer *transfer = arg;
@@ -133,6 +142,8 @@ static bool transfer_set_callbacks(struct transfer *transfer) {
            curl_easy_setopt(transfer->easy, CURLOPT_PREREQDATA, transfer) == CURLE_OK &&
            curl_easy_setopt(transfer->easy, CURLOPT_READFUNCTION, give_body) == CURLE_OK &&
            curl_easy_setopt(transfer->easy, CURLOPT_READDATA, transfer) == CURLE_OK &&
+           curl_easy_setopt(transfer->easy, CURLOPT_SEEKFUNCTION, rewind_body) == CURLE_OK &&
+           curl_easy_setopt(transfer->easy, CURLOPT_SEEKDATA, transfer) == CURLE_OK &&
            curl_easy_setopt(transfer->easy, CURLOPT_WRITEFUNCTION, take_body) == CURLE_OK &&
            curl_easy_setopt(transfer->easy, CURLOPT_WRITEDATA, transfer) == CURLE_OK &&
            curl_easy_setopt(transfer->easy, CURLOPT_HEADERFUNCTION, take_head) == CURLE_OK &&

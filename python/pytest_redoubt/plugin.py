@@ -48,7 +48,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "redoubt(regions, nodes, seed, options, program, moto): give the fixture `redoubt` an instance with these settings")
+    config.addinivalue_line("markers",
+                            "redoubt(regions, nodes, seed, options, program, moto): give the fixture `redoubt` an instance with these settings")
     endpoint = configured_settings(config).endpoint
     if endpoint and len(config.getoption("tx", None) or ()) > 1 and config.getoption("dist") != "no":
         raise pytest.UsageError(f"The workers of pytest-xdist cannot share the instance at {endpoint}, because each test resets it. "

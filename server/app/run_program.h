@@ -34,7 +34,7 @@ struct run_user {
 MUSTCHECK enum errc run_user_find(const char *text, struct run_user *ret, struct err *err);
 void run_user_fini(struct run_user *user);
 
-/* Who may read the files of --file. */
+/* The owner and mode of the files of --file. */
 struct run_access {
     const struct run_user *owner; /* borrowed */
     mode_t mode;

@@ -14,7 +14,7 @@ struct gathering {
      * is the prefix of a group. */
     const json_t *secrets;
     const json_t *wanted; /* the description of the group that will adopt the secrets */
-    const char *name;     /* of the temporary group */
+    const char *name;     /* the temporary group's name */
     const char *region;   /* the destination */
     json_t *plan;
 };

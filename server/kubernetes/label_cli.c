@@ -9,8 +9,8 @@
 #include "net/http_call.h"
 #include "server/cli/cancelling.h"
 #include "server/command/command.h"
-#include "server/kubernetes/kubernetes_api.h"
 #include "server/kubernetes/pod_labels.h"
+#include "server/node/kubernetes_api.h"
 
 #include <string.h>
 

@@ -8,8 +8,8 @@
 #include "base/world.h"
 #include "server/cli/cancelling.h"
 #include "server/command/command.h"
-#include "server/kubernetes/kubernetes_api.h"
 #include "server/kubernetes/pod_labels.h"
+#include "server/node/kubernetes_api.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,7 @@ enum { PODS_MAX = 5, POLL_MS = 500, WAIT_MS = 30 * 60 * 1000, SET_NAME = 64 };
 
 struct set {
     char name[SET_NAME];
-    const char *size; /* of each volume; "" if the operand has none */
+    const char *size; /* each volume's size, or "" if the operand has none */
     json_t *object;   /* owned; NULL until it has been read */
 };
 

@@ -2,7 +2,7 @@
 
 #include "base/text_file.h"
 #include "crypto/key_file.h"
-#include "server/kubernetes/kubernetes_api.h"
+#include "server/node/kubernetes_api.h"
 
 #include <string.h>
 

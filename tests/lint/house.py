@@ -48,7 +48,8 @@ LAYERS = {
     "api": ["api/http", "api/protocol", "api/operations", "api/access", "api/iam", "api/restore", "api/sts", "api/signin", "api/rolesanywhere", "api/iam/apply", "api/kms", "api/secretsmanager", "api/ssm",
             "api/feed", "api", "api/copies", "api/peer", "api/status", "api/browse", "api/admin", "api/listeners"],
     "transfer": ["transfer", "transfer/files", "transfer/vault", "transfer/aws", "transfer/region"],
-    "server": ["server/config", "server/node", "server/command", "server/app", "server/agent", "server/cli", "server/dev", "server/setup", "server"],
+    "server": ["server/config", "server/node", "server/command", "server/app", "server/agent", "server/cli", "server/kubernetes", "server/dev",
+               "server/setup", "server"],
 }
 # These subfolders only group files, and belong to the layer of their parent.
 SAME_LAYER = {folder: folder.rpartition("/")[0] for folder in ("storage/groups", "state/commands/groups", "state/commands/identities", "replication/groups",

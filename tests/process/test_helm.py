@@ -102,7 +102,8 @@ class Site:
         return Pod(pod["metadata"]["uid"], pod["status"].get("podIP"), sum(row["restartCount"] for row in pod["status"].get("containerStatuses", ())))
 
     def secrets(self):
-        return {item["metadata"]["name"]: item["data"] for item in self.cluster.get(SPACE, "secrets")["items"] if not item["type"].startswith("helm.sh")}
+        return {item["metadata"]["name"]: item["data"] for item in self.cluster.get(SPACE, "secrets")["items"]
+                if not item["type"].startswith("helm.sh")}
 
     def wait_voters(self, name, n):
         """Until the group has these and no others, and all of its pods are ready."""

@@ -44,7 +44,8 @@ def test_both(redoubt, turn):
 def test_the_fixture_beside_moto(tmp_path):
     (tmp_path / "test_suite.py").write_text(SUITE)
     env = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT / "python"), "REDOUBT_BINARY": BINARY, "AWS_EC2_METADATA_DISABLED": "true"}
-    done = subprocess.run([find_installed("bin/python", "moto", "pytest"), "-Bm", "pytest", "-q", "-p", "pytest_redoubt.plugin", "--redoubt-moto=yes"],
+    done = subprocess.run([find_installed("bin/python", "moto", "pytest"), "-Bm", "pytest", "-q", "-p", "pytest_redoubt.plugin",
+                           "--redoubt-moto=yes"],
                           cwd=tmp_path, env=env, capture_output=True, text=True, timeout=300)
     assert "2 passed" in done.stdout, done.stdout[-5000:] + done.stderr
 
@@ -56,7 +57,8 @@ def test_an_emulator_that_streams_or_is_gone():
             connection.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n")
 
     server = socket.create_server(("127.0.0.1", 0))
-    with server, Redoubt.launch(program=BINARY, regions=[US], options=["--other-services", f"http://localhost:{server.getsockname()[1]}"]) as instance:
+    options = ["--other-services", f"http://localhost:{server.getsockname()[1]}"]
+    with server, Redoubt.launch(program=BINARY, regions=[US], options=options) as instance:
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         threading.Thread(target=answer, daemon=True).start()
         assert opener.open(f"{instance.endpoint}/readyz", timeout=30).status == 200

@@ -30,7 +30,8 @@ class Deployment(Cluster):
             return subprocess.check_output(["openssl", "x509", "-copy_extensions", "copy", *words], input=text, stderr=subprocess.DEVNULL)
         for path in (self.node_folder(node) / "node.crt" for node in self.nodes_of()):
             request = x509("-x509toreq", "-in", path, "-key", path.with_suffix(".key"))
-            path.with_suffix(".new").write_bytes(x509("-req", "-CA", self.data / "ca.crt", "-CAkey", self.data / "ca.key", "-days", str(days), text=request))
+            signed = x509("-req", "-CA", self.data / "ca.crt", "-CAkey", self.data / "ca.key", "-days", str(days), text=request)
+            path.with_suffix(".new").write_bytes(signed)
             path.with_suffix(".new").replace(path)
 
     def hosts(self, name):

@@ -40,7 +40,7 @@ enum errc front_others_open(struct front *front, const char *text, struct err *e
     return OK;
 }
 
-/* Of Parameter Store, Redoubt has only the references to secrets. */
+/* Redoubt answers only Parameter Store's references to secrets. */
 static bool is_our_service(const char *name, const struct buf *body) {
     static const char reference[] = "reference";
 

@@ -9,7 +9,7 @@ metadata:
   {{- include "redoubt.metadata" (dict "top" $ "region" . "name" .set) | nindent 2 }}
   annotations:
     checksum/pod: {{ sha256sum $pod | quote }}  # tells checks.yaml whether an upgrade restarts the pods
-    redoubt/size: {{ .persistence.size | quote }}  # as it was written, because Kubernetes turns 1.5Ti into 1536Gi
+    redoubt/size: {{ .persistence.size | quote }}  # This keeps the spelling, because Kubernetes turns 1.5Ti into 1536Gi
 spec:
   replicas: {{ .nodes }}
   serviceName: {{ .set }}-nodes

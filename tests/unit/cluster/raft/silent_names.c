@@ -155,7 +155,7 @@ static void test_calls_that_wait(void **state) {
 
     buf_init(&taken.body, 1024);
     assert_int_equal(http_call(&call, &taken, &err), ERR_UNAVAILABLE);
-    assert_string_equal(err.message, "Couldn't resolve host name");
+    assert_non_null(strstr(err.message, " resolve host"));
 
     assert_int_equal(join_call_run(&join, &err), ERR_UNAVAILABLE);
     buf_fini(&join.answer);

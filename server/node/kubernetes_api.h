@@ -1,7 +1,7 @@
 /* Calls the Kubernetes API from inside a pod, with the token of its service account. The call
  * blocks. */
-#ifndef SERVER_KUBERNETES_KUBERNETES_API_H
-#define SERVER_KUBERNETES_KUBERNETES_API_H
+#ifndef SERVER_NODE_KUBERNETES_API_H
+#define SERVER_NODE_KUBERNETES_API_H
 
 #include "base/errc.h"
 #include "model/json_text.h"

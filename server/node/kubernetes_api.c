@@ -1,11 +1,10 @@
-#include "server/kubernetes/kubernetes_api.h"
+#include "server/node/kubernetes_api.h"
 
 #include "base/text_file.h"
 #include "base/wipe.h"
 #include "model/json_guard.h"
 #include "net/curl_library.h"
 #include "net/http_call.h"
-#include "server/command/members.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -103,9 +102,11 @@ enum errc kubernetes_call(struct kubernetes_call call, struct err *err, const ch
     code = code == OK ? exchange(&call, url, &answer, err) : code;
     if (code == OK && (json_text_parse(answer.body.data, answer.body.len, &response, NULL) != OK ||
                        answer.status >= 300)) {
-        code = err_set(
-            err, code_of(answer.status), "Kubernetes refuses %.*s with HTTP status %ld: %.512s",
-            (int)strcspn(path, "?"), path, answer.status, member_text(response, "message"));
+        const char *reason = json_string_value(json_object_get(response, "message"));
+
+        code = err_set(err, code_of(answer.status),
+                       "Kubernetes refuses %.*s with HTTP status %ld: %.512s",
+                       (int)strcspn(path, "?"), path, answer.status, reason != NULL ? reason : "");
     }
     if (code == OK && call.ret != NULL) {
         json_decref(*call.ret);
