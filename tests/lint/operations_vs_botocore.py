@@ -140,6 +140,7 @@ KMS_NEWER_MEMBERS = {
     ("GetKeyRotationStatus", "output", "OnDemandRotationStartDate"),
     ("GetKeyPolicy", "output", "PolicyName"),
     ("ListKeyRotations", "input", "IncludeKeyMaterial"),  # 2025
+    ("ListKeyRotations", "output", "Rotations.KeyMaterialId"),
     ("Decrypt", "output", "KeyMaterialId"),
     ("GenerateDataKey", "output", "KeyMaterialId"),
     ("GenerateDataKeyWithoutPlaintext", "output", "KeyMaterialId"),

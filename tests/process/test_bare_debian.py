@@ -43,6 +43,8 @@ def bare(tmp_path):
     """Returns a function that runs a script in a copy of the checkout, on a release of Debian. All processes end with the script."""
     for part in ("upper/root/redoubt", "work", "root"):
         (tmp_path / part).mkdir(parents=True)
+    run("git", "clone", "--quiet", "--no-checkout", ROOT, tmp_path / "upper/root/redoubt")  # some checks read the history
+    run("git", "reset", "--quiet", cwd=tmp_path / "upper/root/redoubt")
     files = subprocess.check_output("git ls-files -z | tar -c --null -T -", shell=True, cwd=ROOT)
     subprocess.run(["tar", "-x", "-C", tmp_path / "upper/root/redoubt"], input=files, check=True)
     yield lambda release, script: run("unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", ENTER, "sh", minimal_installation(release),
@@ -60,4 +62,4 @@ def test_libraft_has_two_sources_and_none_stays(bare, preparation, version):
 
 def test_debian_13(bare):
     assert "Created app/db" in bare("trixie", UP)
-    assert " passed" in bare("trixie", "tests/run")
+    assert " passed, 0 failed" in bare("trixie", "tests/run")
