@@ -109,7 +109,7 @@ struct service {
     struct ship_board *board;           /* the replication status of each peer region */
     struct link_faults *faults;         /* NULL: fault injection is off */
     struct test_controls *test;         /* NULL except in a node of `redoubt dev --test` */
-    struct due_board *due_board;        /* see api/admin/due_board.h; NULL unless `test` is set */
+    struct due_board *due_board;        /* see api/due_board.h; NULL unless `test` is set */
     const char *dev_socket;             /* the socket of the parent `redoubt dev`, or NULL */
     struct peer_regions *regions;       /* NULL: the region has no peers */
     struct confirmation *confirmation;  /* see request_regions.h; NULL: reads do not wait */

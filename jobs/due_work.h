@@ -7,7 +7,7 @@
 #ifndef JOBS_DUE_WORK_H
 #define JOBS_DUE_WORK_H
 
-#include "api/admin/due_board.h"
+#include "api/due_board.h"
 #include "api/request.h"
 #include "rotation/runner.h"
 

@@ -1,6 +1,6 @@
 #include "jobs/key_syncer.h"
 
-#include "api/admin/due_board.h"
+#include "api/due_board.h"
 #include "api/kms/op_kms_regions.h"
 #include "api/peer/key_changes.h"
 #include "base/log.h"

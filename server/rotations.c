@@ -1,6 +1,6 @@
 #include "server/rotations.h"
 
-#include "api/admin/due_board.h"
+#include "api/due_board.h"
 #include "api/service_event.h"
 #include "base/limits.h"
 #include "base/shifted_world.h"

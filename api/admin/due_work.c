@@ -1,6 +1,6 @@
 /* Lets `redoubt dev --test` wait for the work that an advance of its clock has made due. */
 #include "api/admin/admin.h"
-#include "api/admin/due_board.h"
+#include "api/due_board.h"
 #include "base/metrics.h"
 
 #include <stdio.h>

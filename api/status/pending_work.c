@@ -1,6 +1,6 @@
 #include "api/status/pending_work.h"
 
-#include "api/admin/due_board.h"
+#include "api/due_board.h"
 #include "net/test_controls.h"
 #include "replication/key_use_page.h"
 #include "replication/ship_board.h"

@@ -20,7 +20,7 @@ cp -r /usr/local/share/ca-certificates/. root/usr/local/share/ca-certificates
 cd root
 pivot_root . mnt
 umount --lazy /mnt
-exec env -i PATH=/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt bash -ec "cd /root/redoubt; $2"
+exec env -i PATH=/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt bash -ec "cd /redoubt; $2"
 """
 # This wrapper renames the suite of the backports, so that the mirror answers as if Debian had removed it.
 NO_BACKPORTS = """cat >/usr/sbin/apt-get <<'END'
@@ -41,12 +41,12 @@ SOURCES = "cat /etc/apt/sources.list; ls /etc/apt/sources.list.d"
 @pytest.fixture
 def bare(tmp_path):
     """Returns a function that runs a script in a copy of the checkout, on a release of Debian. All processes end with the script."""
-    for part in ("upper/root/redoubt", "work", "root"):
+    for part in ("upper/redoubt", "work", "root"):
         (tmp_path / part).mkdir(parents=True)
-    run("git", "clone", "--quiet", "--no-checkout", ROOT, tmp_path / "upper/root/redoubt")  # some checks read the history
-    run("git", "reset", "--quiet", cwd=tmp_path / "upper/root/redoubt")
+    run("git", "clone", "--quiet", "--no-checkout", ROOT, tmp_path / "upper/redoubt")  # some checks read the history
+    run("git", "reset", "--quiet", cwd=tmp_path / "upper/redoubt")
     files = subprocess.check_output("git ls-files -z | tar -c --null -T -", shell=True, cwd=ROOT)
-    subprocess.run(["tar", "-x", "-C", tmp_path / "upper/root/redoubt"], input=files, check=True)
+    subprocess.run(["tar", "-x", "-C", tmp_path / "upper/redoubt"], input=files, check=True)
     yield lambda release, script: run("unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", ENTER, "sh", minimal_installation(release),
                                       script, cwd=tmp_path, timeout=3600)
     shutil.rmtree(tmp_path / "upper")

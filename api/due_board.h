@@ -1,7 +1,7 @@
 /* Connects the operation RunDueWork with the job that does the work (jobs/due_work.h).
  * Only the nodes of `redoubt dev --test` have a board. */
-#ifndef API_ADMIN_DUE_BOARD_H
-#define API_ADMIN_DUE_BOARD_H
+#ifndef API_DUE_BOARD_H
+#define API_DUE_BOARD_H
 
 #include "base/limits.h"
 
