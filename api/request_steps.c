@@ -220,6 +220,7 @@ static enum errc check_region(struct request *request, const struct sigv4_claim 
     const struct service *service = request->service;
     const struct region_rules rules = {.own = service->region,
                                        .regions = service->regions,
+                                       .is_test = service->test != NULL,
                                        .forward = service->forward && request->from == FROM_CLIENT};
     enum errc code = request_find_member(request, claim->region);
 

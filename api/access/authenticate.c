@@ -18,13 +18,16 @@ enum errc authenticate_region(const struct region_rules *rules, const struct sig
         *ret_forward = true;
         return OK;
     }
-    return authenticate_wrong_region(claim->region, err);
+    return authenticate_wrong_region(claim->region, rules->is_test, err);
 }
 
-enum errc authenticate_wrong_region(const char *region, struct err *err) {
+enum errc authenticate_wrong_region(const char *region, bool is_test, struct err *err) {
     /* The space at the end is the service's. */
     return err_set(err, ERR_INVALID_SIGNATURE,
-                   "Credential should be scoped to a valid Region, not '%s'. ", region);
+                   "Credential should be scoped to a valid Region, not '%s'. %s", region,
+                   is_test ? "Name the test instance's regions with --regions, or in pytest with "
+                             "--redoubt-regions."
+                           : "");
 }
 
 /* A key of the credentials file is its account's root. */

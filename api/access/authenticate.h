@@ -20,6 +20,7 @@ struct region_rules {
     const char *own;
     struct peer_regions *regions;
     bool forward;
+    bool is_test; /* a refusal then says how to start more regions */
 };
 
 /* *ret_forward: the request belongs to another region that we know and forward to. A region that is
@@ -29,7 +30,7 @@ MUSTCHECK enum errc authenticate_region(const struct region_rules *rules,
                                         struct err *err);
 
 /* Refuses a request that is signed for `region`, with ERR_INVALID_SIGNATURE. */
-MUSTCHECK enum errc authenticate_wrong_region(const char *region, struct err *err);
+MUSTCHECK enum errc authenticate_wrong_region(const char *region, bool is_test, struct err *err);
 
 /* Scope, clock, key, session, signature. `service`: what the request must be signed for. *ret lives
  * in the arena and borrows from the credentials. A key that is unknown, inactive or without its

@@ -116,10 +116,11 @@ static enum step_result not_covered(struct request *request) {
         return request_fail(request, ERR_NOT_PRIMARY);
     }
     request->has_lost_region = request_names_former_member(request, request->signed_region);
-    return request_fail(request,
-                        request->has_asked_member || request->from == FROM_NODE
-                            ? ERR_REGION_UNREACHABLE
-                            : authenticate_wrong_region(request->signed_region, &request->err));
+    return request_fail(request, request->has_asked_member || request->from == FROM_NODE
+                                     ? ERR_REGION_UNREACHABLE
+                                     : authenticate_wrong_region(request->signed_region,
+                                                                 request->service->test != NULL,
+                                                                 &request->err));
 }
 
 enum step_result step_place(struct request *request) {

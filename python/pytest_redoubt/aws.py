@@ -36,6 +36,8 @@ _session_lock = threading.RLock()
 _redirected: "weakref.WeakSet[Any]" = weakref.WeakSet()
 # A test named the endpoints of these clients itself.
 _chosen: "weakref.WeakSet[Any]" = weakref.WeakSet()
+# A redirection within another one calls the functions that the outer one has replaced. The outer one would otherwise take the calls back.
+_replaced: "weakref.WeakKeyDictionary[Any, Any]" = weakref.WeakKeyDictionary()
 _create_client = botocore.session.Session.create_client
 _model_files = botocore.loaders.JSONFileLoader()
 _model_files.load_file = functools.cache(_model_files.load_file)
@@ -135,6 +137,7 @@ def redirected(endpoint: str, ca_bundle: str | None, region: str, configured: se
     has its endpoint and keys already.
     """
     create, make_call = botocore.session.Session.create_client, botocore.client.BaseClient._make_api_call
+    create, make_call = _replaced.get(create, create), _replaced.get(make_call, make_call)
     signature = inspect.signature(_create_client)
     substitutes: "weakref.WeakKeyDictionary[Any, Any]" = weakref.WeakKeyDictionary()
 
@@ -171,6 +174,7 @@ def redirected(endpoint: str, ca_bundle: str | None, region: str, configured: se
             # Each session has its own exception classes, and the caller catches those of its client.
             raise client.exceptions.from_code(error.response["Error"].get("Code"))(error.response, operation_name) from None
 
+    _replaced.update({create_redirected: create, make_redirected_call: make_call})
     # boto3's default session keeps the keys and the profile that it found first, so the test gets a new session.
     with (environment_replaced(environment(endpoint, ca_bundle, region)),
           mock.patch.object(boto3, "DEFAULT_SESSION", new_session()),

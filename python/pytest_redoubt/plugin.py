@@ -2,10 +2,12 @@
 
 Tests with equal settings share one instance in each pytest process, so each worker of pytest-xdist has its own.
 """
+import contextlib
 import dataclasses
 import os
 import pathlib
 import shlex
+import sys
 from collections.abc import Iterator
 from typing import Any
 
@@ -42,7 +44,7 @@ class Settings:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("redoubt")
-    for name, description in OPTIONS.items():
+    for name, description in {**OPTIONS, "global": "yes: send the calls of imports and of all tests and fixtures to one instance"}.items():
         group.addoption(f"--redoubt-{name}", metavar=name.upper(), help=description)
         parser.addini(f"redoubt_{name}", description)
 
@@ -58,6 +60,10 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def split_regions(regions: Any) -> tuple[str, ...]:
     return tuple(regions.replace(",", " ").split() if isinstance(regions, str) else regions or ())
+
+
+def is_yes(text: str | None) -> bool:
+    return (text or "no").lower() not in ("no", "false", "0")
 
 
 def configured_settings(config: pytest.Config) -> Settings:
@@ -78,7 +84,7 @@ def configured_settings(config: pytest.Config) -> Settings:
     except ValueError as error:
         raise pytest.UsageError(f"--redoubt-options and redoubt_options take arguments with a shell's quoting: {error}.") from None
     return Settings(value("program", True, os.environ.get("REDOUBT_BINARY")), split_regions(value("regions")), int(nodes) if nodes else None,
-                    value("seed", True), options, value("endpoint"), (value("moto") or "no").lower() not in ("no", "false", "0"))
+                    value("seed", True), options, value("endpoint"), is_yes(value("moto")))
 
 
 def settings_of(item: pytest.Item) -> Settings:
@@ -150,6 +156,26 @@ class Instances:
             self._running.popitem()[1].close()
         if self._moto:
             self._moto.close()
+
+
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """With the setting `global`, one instance is there before the tests are imported, and is never reset."""
+    config = session.config
+    if not is_yes(config.getoption("redoubt_global") or config.getini("redoubt_global")) or config.pluginmanager.has_plugin("dsession"):
+        return
+    stack = contextlib.ExitStack()
+    config.add_cleanup(stack.close)
+    try:
+        instance = stack.enter_context(contextlib.closing(Instances())).clean_instance(configured_settings(config))
+    except RedoubtError as error:
+        raise pytest.UsageError(str(error)) from None
+    stack.enter_context(instance.redirect())
+
+    @stack.callback
+    def warn_if_unused() -> None:
+        with contextlib.suppress(RedoubtError):
+            if not config.getoption("collectonly") and not hasattr(config, "workerinput") and not instance.requests():
+                print("No request has reached Redoubt. Does the suite start an emulator, or name an endpoint of its own?", file=sys.stderr)
 
 
 @pytest.fixture(scope="session")

@@ -39,15 +39,34 @@ def test_both(redoubt, turn):
     assert [ssm.get_parameter(Name=name, WithDecryption=True)["Parameter"]["Value"] for name in names] == ["p", "s"]
     assert len(redoubt.requests("CreateSecret")) == 1
 '''
+GLOBAL_SUITE = '''
+import os
+import boto3, pytest
+
+secrets = boto3.client("secretsmanager", endpoint_url=os.environ["AWS_ENDPOINT_URL"], aws_access_key_id="a", aws_secret_access_key="b")
+secrets.create_secret(Name="db", SecretString="s")
+
+def test_the_fixture_has_an_instance_of_its_own(redoubt):
+    assert boto3.client("secretsmanager").list_secrets()["SecretList"] == []
+
+def test_nothing_is_reset():
+    assert boto3.client("secretsmanager").get_secret_value(SecretId="db")["SecretString"] == "s"
+    with pytest.raises(Exception, match="not 'us-east-2'.*--regions"):
+        boto3.client("secretsmanager", "us-east-2").list_secrets()
+'''
 
 
-def test_the_fixture_beside_moto(tmp_path):
-    (tmp_path / "test_suite.py").write_text(SUITE)
+@pytest.mark.parametrize("suite, is_global, is_unused", [(SUITE, "no", False), (GLOBAL_SUITE, "yes", False),
+                                                         ("def test_a(): pass\ndef test_b(): pass", "yes", True)],
+                         ids=["fixture", "global", "unused"])
+def test_a_suite_beside_moto(tmp_path, suite, is_global, is_unused):
+    (tmp_path / "test_suite.py").write_text(suite)
     env = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT / "python"), "REDOUBT_BINARY": BINARY, "AWS_EC2_METADATA_DISABLED": "true"}
     done = subprocess.run([find_installed("bin/python", "moto", "pytest"), "-Bm", "pytest", "-q", "-p", "pytest_redoubt.plugin",
-                           "--redoubt-moto=yes"],
+                           "--redoubt-moto=yes", f"--redoubt-global={is_global}"],
                           cwd=tmp_path, env=env, capture_output=True, text=True, timeout=300)
     assert "2 passed" in done.stdout, done.stdout[-5000:] + done.stderr
+    assert ("No request has reached Redoubt" in done.stderr) == is_unused
 
 
 def test_an_emulator_that_streams_or_is_gone():

@@ -186,7 +186,7 @@ def test_keys_are_exchanged_with_x25519mlkem768(launcher, monkeypatch):
         said = [subprocess.run([openssl, "s_client", "-connect", address, "-cert", folder / "node.crt", "-key", folder / "node.key"], input="",
                                capture_output=True, text=True, timeout=30).stdout for address in ports]
         assert ["TLS1.3 group: X25519MLKEM768" in text for text in said] == [True] * 3
-        with subprocess.Popen([launcher, "region", "add", B, f"127.0.0.1:{peer.getsockname()[1]}", "--config", cluster.config(A)]):
+        with subprocess.Popen([launcher, "region", "add", B, f"--address=127.0.0.1:{peer.getsockname()[1]}", "--config", cluster.config(A)]):
             peer.settimeout(30)
             with peer.accept()[0] as connection, connection.makefile("rb") as stream:
                 hello = stream.read(int.from_bytes(stream.read(5)[3:]))
