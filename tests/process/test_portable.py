@@ -1,4 +1,5 @@
 """The files of `packaging/build --all`, outside the checkout: in an empty root, on other C libraries, under qemu-user, and installed as a service."""
+import hashlib
 import json
 import os
 import pathlib
@@ -6,6 +7,7 @@ import re
 import shlex
 import shutil
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -186,7 +188,9 @@ def test_keys_are_exchanged_with_x25519mlkem768(launcher, monkeypatch):
         said = [subprocess.run([openssl, "s_client", "-connect", address, "-cert", folder / "node.crt", "-key", folder / "node.key"], input="",
                                capture_output=True, text=True, timeout=30).stdout for address in ports]
         assert ["TLS1.3 group: X25519MLKEM768" in text for text in said] == [True] * 3
-        with subprocess.Popen([launcher, "region", "add", B, f"--address=127.0.0.1:{peer.getsockname()[1]}", "--config", cluster.config(A)]):
+        authority = hashlib.sha256(ssl.PEM_cert_to_DER_cert(cluster.ca.read_text())).hexdigest()
+        with subprocess.Popen([launcher, "region", "add", B, f"--address=127.0.0.1:{peer.getsockname()[1]}", f"--ca-sha256={authority}",
+                               "--config", cluster.config(A)]):
             peer.settimeout(30)
             with peer.accept()[0] as connection, connection.makefile("rb") as stream:
                 hello = stream.read(int.from_bytes(stream.read(5)[3:]))
