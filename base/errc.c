@@ -63,6 +63,7 @@ bool errc_is_known(int number) {
 }
 
 enum errc err_set(struct err *err, enum errc code, const char *fmt, ...) {
+    char text[sizeof(err->message)]; /* an argument may point into the former message */
     va_list args;
 
     if (err == NULL) {
@@ -70,8 +71,10 @@ enum errc err_set(struct err *err, enum errc code, const char *fmt, ...) {
     }
     err->code = code;
     va_start(args, fmt);
-    (void)vsnprintf(err->message, sizeof(err->message), fmt, args);
+    text[0] = '\0';
+    (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
+    memcpy(err->message, text, strlen(text) + 1);
     return code;
 }
 

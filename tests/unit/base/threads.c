@@ -146,6 +146,9 @@ static void test_random_after_fork(void **state) {
 static void test_errors(void **state) {
     struct err err;
 
+    (void)err_set(&err, ERR_IO, "a: b");
+    (void)err_set(&err, ERR_IO, "the cause is %s", err.message + 3);
+    assert_string_equal(err.message, "the cause is b");
     assert_int_equal(err_set(&err, ERR_RESOURCE_NOT_FOUND, "no %s", "x"), ERR_RESOURCE_NOT_FOUND);
     assert_string_equal(err.message, "no x");
     assert_string_equal(errc_name(ERR_RESOURCE_NOT_FOUND), "ResourceNotFoundException");
