@@ -292,7 +292,7 @@ static bool resumes(unsigned port, bool with_cert, int version, SSL_SESSION **se
     assert_int_equal(SSL_set_max_proto_version(client.session, version), 1);
     (void)SSL_set_options(client.session, SSL_OP_ALLOW_NO_DHE_KEX);
     /* OpenSSL does not show the peer's share of an exchange with ML-KEM. */
-    assert_int_equal(SSL_set1_groups_list(client.session, "X25519:P-256"), 1);
+    assert_int_equal(SSL_set1_groups_list(client.session, (char[]){"X25519:P-256"}), 1);
     assert_int_equal(SSL_set_session(client.session, *session), 1);
     assert_int_equal(SSL_connect(client.session), 1);
     assert_int_equal(SSL_version(client.session), version);
