@@ -408,8 +408,8 @@ static bool check_key(void *arg, const char *account, const Redoubt__Key *key) {
         (key->state == REDOUBT__KEY_STATE__KEY_CREATING || kms_pending_version(key) != NULL)) {
         add(search, "", "KMS key %s is being created or rotated in %s", key->id, self);
     }
-    if (search->query->ignored[0] == '\0' && counts(search, self) &&
-        key->multi_region->n_regions > 1 &&
+    if (search->service->due_board != NULL && search->query->ignored[0] == '\0' &&
+        counts(search, self) && key->multi_region->n_regions > 1 &&
         atomic_load(&search->service->due_board->n_compared_deletions) !=
             atomic_load(&search->service->test->n_deleted_keys)) {
         add(search, "", "%s has not checked whether the related keys of %s still exist", self,
@@ -425,8 +425,9 @@ static void check_key_uses(struct search *search) {
     Redoubt__AccessKeyUseHead *head = NULL;
     char peer[LIMIT_REGION_NAME + 1] = "";
 
-    if (!search->query->ignores_faults || search->service->is_witness ||
-        search->service->identity_home == NULL || !key_uses_have_subject(search->view) ||
+    if (search->service->test == NULL || !search->query->ignores_faults ||
+        search->service->is_witness || search->service->identity_home == NULL ||
+        !key_uses_have_subject(search->view) ||
         !check(search, view_access_key_use_head(search->view, &head))) {
         return;
     }
