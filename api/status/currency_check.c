@@ -26,6 +26,7 @@ struct currency_checker {
     bool is_ready; /* the node has been ready; until then, the store may show the contacts of the
                       former incarnation */
     bool has_heard_peer;
+    bool has_seen_loss; /* a peer or this region has gone back in time */
     uint64_t lapsed_ms; /* since when the node is not current, or 0 */
     bool is_logged;
 
@@ -172,18 +173,20 @@ static void get_verdict(struct currency_checker *checker, uint64_t now_ms,
 
 /* A peer names this region's groups in the exchange that confirms the contact
  * (replication/groups/group_discovery.h). A new store counts as confirmed before any contact. */
-static bool has_heard(const struct view *view, const char *region) {
+static bool has_heard(struct currency_checker *checker, const struct view *view, const char *region,
+                      bool is_home) {
     Redoubt__Contact *contact = NULL;
     bool is_confirmed = false;
     const bool is_read = view_contact(view, region, &contact) == OK && contact != NULL &&
                          view_is_confirmed(view, region, &is_confirmed) == OK;
 
+    checker->has_seen_loss |= contact != NULL && contact->compare != 0;
     redoubt__contact__free_unpacked(contact, NULL);
-    return is_read && is_confirmed;
+    return is_read && is_confirmed && (is_home || !checker->has_seen_loss);
 }
 
-/* A peer knows only its own groups, so the answer of a region outside them proves nothing. The home
- * of the identities is the peer that this region depends on in any case. */
+/* A peer knows only its own groups. If it has found that one of us went back in time, this region
+ * therefore waits for the home of the identities, on which it depends in any case. */
 static bool is_unaware(struct currency_checker *checker, const struct view *view) {
     const struct service *service = checker->service;
     char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1],
@@ -204,9 +207,9 @@ static bool is_unaware(struct currency_checker *checker, const struct view *view
         if (region[0] != '\0' && peer_regions_trust(service->regions, region) &&
             !peer_regions_is_paused(service->regions, region)) {
             has_peer = true;
-            checker->has_heard_peer = checker->is_ready &&
-                                      (home[0] == '\0' || strcmp(home, region) == 0) &&
-                                      has_heard(view, region);
+            checker->has_heard_peer =
+                checker->is_ready &&
+                has_heard(checker, view, region, home[0] == '\0' || strcmp(home, region) == 0);
         }
     } while (region[0] != '\0' && !checker->has_heard_peer);
     return has_peer && !checker->has_heard_peer;
