@@ -27,7 +27,7 @@ const char *shared_settings_find(const struct shared_settings *settings, const c
 /* A witness follows only the settings for metrics and the log. The others name the deployment's
  * networks and destinations, which it need not know. */
 bool setting_is_for_witness(const char *name);
-/* Removes all other values. */
+/* Removes the settings that a witness does not use (see setting_is_for_witness). */
 void shared_settings_narrow(struct shared_settings *settings);
 
 /* Checks the new value of one setting. `settings` has all values after the change. */

@@ -67,7 +67,8 @@ static bool has_complete_member(const struct group_summary *group) {
     return false;
 }
 
-/* If automatic failover is on already, the cause is a member that does not work. */
+/* Advises how to make the group survive the loss of a site. If it has automatic failover already,
+ * it is at risk only because one of its members does not work. */
 static void advise_group(struct judge *judge, const struct group_summary *group) {
     if (group->is_automatic) {
         ADVISE(judge, "To see which member is missing: redoubt failover-group show %s",

@@ -10,7 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The group of an account has this prefix until it can take all secrets. */
+/* A new group starts with this prefix, which is meant to match no secret, if keys or secrets must
+ * move first. The last step widens the group to the whole account. */
 #define UNUSED_PREFIX "redoubt-protect/"
 
 struct protection {
@@ -304,8 +305,8 @@ static enum errc plan_growth(const struct cli *cli, const struct protection *sel
     return code;
 }
 
-/* A secret can join a group only together with its key, or after it. If one command cannot take in
- * everything, the group begins with an unused prefix, and then grows. */
+/* A secret cannot join a group before its KMS key has joined. If one command cannot add all keys
+ * and secrets, the group is created with UNUSED_PREFIX, and later steps add them. */
 static enum errc plan_creation(const struct cli *cli, const struct protection *self,
                                struct err *err) {
     if (!self->is_scattered && json_array_size(self->keys) <= LIMIT_GROUP_NEW_KEYS) {

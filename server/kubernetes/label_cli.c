@@ -48,7 +48,7 @@ static bool is_ready(const json_t *pod) {
 
 static enum errc find_current_pod(const struct cli *cli, bool *ret, struct err *err) {
     AUTO(json_text_release) json_t *list = NULL;
-    /* With this version the API server answers from its cache. */
+    /* resourceVersion=0 lets the API server answer from its cache. */
     const enum errc code =
         kubernetes_call((struct kubernetes_call){.group = KUBERNETES_CORE, .ret = &list}, err,
                         PODS_BY_CURRENCY "&resourceVersion=0", arg_text(cli, "release"), "true");
@@ -62,7 +62,7 @@ static enum errc find_current_pod(const struct cli *cli, bool *ret, struct err *
     return code;
 }
 
-/* Replaces *labels if the pod has got other ones. */
+/* Patches the pod unless *labels, the labels that were last written, are still right. */
 static enum errc update(const struct cli *cli, json_t **labels, struct err *err) {
     const bool is_current = passes(arg_text(cli, "url"));
     bool has_better = false;

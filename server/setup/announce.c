@@ -55,7 +55,7 @@ void announce_to_peers(const struct config *config, const json_t *peers, const j
         /* A witness is not told about isolated regions or other witnesses: it never calls them. */
         const bool is_needed = !member_bool(peer, "witness") || option[0] == '\0';
 
-        /* The new region would trust an isolated peer like any other, so that peer is skipped. */
+        /* Isolated peers are not told of the new region, which would otherwise trust them fully. */
         if (is_needed && region_row_is_trusted(peer) &&
             introduce(config, peer, request, &why) != OK) {
             print(stderr,

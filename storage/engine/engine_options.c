@@ -25,8 +25,9 @@ enum {
     INFO_LOGS_KEPT = 4,
 };
 
-/* RocksDB cannot write INFO_LOG_SILENT into its file of options, which nothing reads. From version
- * 8 on it would refuse to open the database for that reason. */
+/* RocksDB fails to write its OPTIONS file, because it has no name for our log level
+ * INFO_LOG_SILENT. From version 8 on, that failure keeps the database from opening. Nothing reads
+ * the file, so we tell RocksDB to ignore the failure. */
 static void do_without_options_file(rocksdb_options_t *options) {
     char *error = NULL;
 

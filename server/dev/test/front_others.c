@@ -40,7 +40,8 @@ enum errc front_others_open(struct front *front, const char *text, struct err *e
     return OK;
 }
 
-/* Redoubt answers only Parameter Store's references to secrets. */
+/* Returns true if Redoubt serves a request for the service `name`. A request for Parameter Store
+ * is ours only if it names a parameter under /aws/reference/secretsmanager/. */
 static bool is_our_service(const char *name, const struct buf *body) {
     static const char reference[] = "reference";
 
