@@ -57,6 +57,7 @@ def test_libraft_has_two_sources_and_none_stays(bare, preparation, version):
     before = bare("bookworm", SOURCES)
     said = bare("bookworm", f"{preparation}\nscripts/deps build; pkg-config --exists 'raft = 0.22.1'; dpkg-query -W libraft-dev")
     assert version in said.splitlines()[-1] and ("Building it from the source package" in said) == (version == "")
+    assert "built with assertions" in bare("bookworm", "scripts/deps build dpkg-dev; scripts/libraft-checked /tmp/checked")
     assert bare("bookworm", SOURCES) == before
 
 
