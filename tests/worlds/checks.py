@@ -1,5 +1,4 @@
 """Checks what a client can see of the promises. README.md lists the checks by the names that they report."""
-import json
 import time
 
 from client import passes
@@ -105,10 +104,7 @@ def check_isolated_members(world):
 def check_witness(world):
     """No client can read the witness, so the group's own report must say that it has caught up. Returns true if the sites have too."""
     def lagging():
-        shown = [deployment.run(node, "failover-group", "show", group, "--json") for group in groups]
-        if any(done.returncode != 0 for done in shown):
-            return set(deployment.voters)
-        return {row["region"] for done in shown for row in json.loads(done.stdout)["members"] if row["state"] not in ("primary", "in-sync")}
+        return {region for group in groups for region in deployment.lagging_members(node, group)}
     deployment, deadline = world.deployment, time.monotonic() + RETURN_SECONDS
     groups = (GROUP, "@identities") if world.plan.mode == "automatic" else (GROUP,)
     if not deployment.witness:

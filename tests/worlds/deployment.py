@@ -1,8 +1,10 @@
 """The regions of a world, the links between them, and the commands of their administrator."""
+import http.client
 import itertools
 import json
 import subprocess
 
+import background
 import groups
 import simulator
 from cluster import Cluster
@@ -52,6 +54,18 @@ class Deployment(Cluster):
         if words[0] != "status" and "show" not in words:
             self.trace(f"{node}$ redoubt {' '.join(words)}: {' '.join((done.stdout + done.stderr).split())[:400]} (exit {done.returncode})")
         return done
+
+    def member_states(self, node, group):
+        """Returns the state of each member, or nothing if the node cannot tell. The checks poll this, so it starts no command."""
+        try:
+            status, answer = background.post(self.node_data(node) / "admin.sock", "/v1/groups/describe", {"group": group}, timeout=30)
+        except (OSError, http.client.HTTPException):
+            return {}
+        return {row["region"]: row["state"] for row in answer["members"]} if status == 200 else {}
+
+    def lagging_members(self, node, group):
+        states = self.member_states(node, group)
+        return {region for region, state in states.items() if state not in ("primary", "in-sync")} if states else set(self.voters)
 
     def problems(self, node):
         """Returns the kinds of problem that `redoubt status` reports, or None if the command fails."""

@@ -187,11 +187,8 @@ class World:
 
     def lose_the_primary(self):
         """Whatever has happened to a group, it must tolerate the next loss once it is healthy again."""
-        def is_in_sync():
-            group = groups.show(self.deployment, self.deployment.members[0])
-            return all(member["state"] in ("primary", "in-sync") for member in group["members"])
         time.sleep(2)
-        checks.until(time.monotonic() + RECOVERY_SECONDS, is_in_sync)
+        checks.until(time.monotonic() + RECOVERY_SECONDS, lambda: not self.deployment.lagging_members(self.deployment.members[0], groups.GROUP))
         self.calm_since = None
         self.nemesis.restarted.clear()
         self.nemesis.kill(groups.show(self.deployment, self.deployment.members[0])["primary"])
