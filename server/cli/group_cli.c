@@ -271,9 +271,10 @@ static enum errc run_show(struct cli *cli, struct err *err) {
 
 /* --- create and update --- */
 
-/* Returns the number of members that the first copy still has to reach. */
-static size_t count_waiting(const struct cli *cli, const json_t *group, int64_t *ret_left,
-                            bool *ret_has_failed) {
+/* Returns the number of members that the first copy still has to reach. Under steady writes a
+ * member is rarely in sync, so it suffices that it has everything from `waited_ms` ago. */
+static size_t count_waiting(const struct cli *cli, const json_t *group, int64_t waited_ms,
+                            int64_t *ret_left, bool *ret_has_failed) {
     const char *newcomer =
         arg_text(cli, arg_given(cli, "add-witness") ? "add-witness" : "add-region");
     const json_t *member;
@@ -282,7 +283,8 @@ static size_t count_waiting(const struct cli *cli, const json_t *group, int64_t 
     json_array_foreach(member_get(group, "members"), i, member) {
         const bool is_ready =
             member_is(member, "state", "primary") || member_is(member, "state", "in-sync") ||
-            (member_is(member, "state", "catching-up") && member_int(member, "pending") == 0);
+            (member_is(member, "state", "catching-up") && member_get(member, "lag_ms") != NULL &&
+             member_int(member, "lag_ms") <= waited_ms);
 
         if (!is_ready && (newcomer == NULL || member_is(member, "region", newcomer))) {
             *ret_left += member_int(member, "behind") + member_int(member, "pending");
@@ -293,20 +295,34 @@ static size_t count_waiting(const struct cli *cli, const json_t *group, int64_t 
     return n;
 }
 
+static bool is_adopting(const json_t *group) {
+    const json_t *member;
+    size_t i;
+
+    json_array_foreach(member_get(group, "members"), i, member) {
+        if (member_is(member, "state", "adopting")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum errc await_first_copy(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *group = NULL;
-    uint64_t moved_ms = world_mono_ms(world_system());
+    uint64_t moved_ms = world_mono_ms(world_system()), adopted_ms = moved_ms;
 
     for (int64_t before = -1;; (void)poll(NULL, 0, POLL_MS)) {
+        const int64_t waited_ms = (int64_t)(world_mono_ms(world_system()) - adopted_ms);
         const enum errc code = describe(cli, false, &group, err);
         const uint64_t now_ms = world_mono_ms(world_system());
         bool has_failed = false;
         int64_t left = 0;
 
-        if (code != OK || count_waiting(cli, group, &left, &has_failed) == 0) {
+        if (code != OK || count_waiting(cli, group, waited_ms, &left, &has_failed) == 0) {
             progress_clear();
             return code;
         }
+        adopted_ms = is_adopting(group) ? now_ms : adopted_ms;
         moved_ms = left != before ? now_ms : moved_ms;
         before = left;
         progress_show("secrets left to copy", (uint64_t)left, 0);

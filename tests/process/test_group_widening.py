@@ -1,4 +1,5 @@
 """A failover group's prefix can get shorter, while its secrets stay protected (replication/GROUPS.md)."""
+import math
 import threading
 
 import pytest
@@ -100,6 +101,15 @@ def test_a_failover_does_not_undo_the_wider_prefix():
         groups.failover(cluster, EUROPE)
         assert groups.wait_settled(cluster, EUROPE, without=[EAST])["prefix"] == ""
         assert reads(cluster, "other", (WEST, EUROPE)) == {"adopted"}
+
+
+@pytest.mark.only_simulated
+def test_the_command_waits_for_a_member_that_has_not_stored_the_wider_prefix():
+    with deployment() as cluster:
+        simulator.set_disk(cluster.simulated_host(EUROPE), math.inf)
+        said = try_update(cluster, "--whole-account")
+        simulator.set_disk(cluster.simulated_host(EUROPE))
+        assert "every member has its copy" not in said and "makes no progress" in said
 
 
 @pytest.mark.only_simulated

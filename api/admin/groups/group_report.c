@@ -192,7 +192,8 @@ static void describe_lag(const struct member_state *state, const struct member_s
     const int64_t lag_ms = primary->now_ms - state->log->complete_ms;
 
     ret->behind = op_int(head > state->own->cursor ? (int64_t)(head - state->own->cursor) : 0);
-    if (state->log->complete >= head && state->log->pending == 0) {
+    if (state->log->complete >= head && state->log->pending == 0 &&
+        state->group->config->version == primary->group->config->version) {
         ret->lag_ms = op_int(0);
     } else if (state->log->complete_ms > 0 && state->log->pending == 0) {
         ret->lag_ms = op_int(lag_ms > 0 ? lag_ms : 0);
