@@ -5,6 +5,7 @@
 #include "api/identity_home.h"
 #include "api/response.h"
 #include "base/log.h"
+#include "cluster/scheduler/scheduler.h"
 #include "replication/shipper.h"
 #include "replication/wire.h"
 #include "storage/lives.h"
@@ -18,6 +19,7 @@ enum {
     CALL_MS = 1500, /* an older verdict is ignored too */
     /* A shorter lapse is not logged, because every start has one. */
     LOG_AFTER_MS = 2000,
+    DISCOVERY_MS = 1500, /* a peer that has just been heard names its groups within this time */
 };
 
 /* Times are monotonic. */
@@ -27,6 +29,8 @@ struct currency_checker {
                       former incarnation */
     bool has_heard_peer;
     bool has_seen_loss; /* a peer or this region has gone back in time */
+    size_t n_known;     /* the confirmed peers and the groups that were counted after that loss */
+    uint64_t discovery_ends_ms;
     uint64_t lapsed_ms; /* since when the node is not current, or 0 */
     bool is_logged;
 
@@ -171,10 +175,9 @@ static void get_verdict(struct currency_checker *checker, uint64_t now_ms,
 
 /* --- this node's duties --- */
 
-/* A peer names this region's groups in the exchange that confirms the contact
- * (replication/groups/group_discovery.h). A new store counts as confirmed before any contact. */
-static bool has_heard(struct currency_checker *checker, const struct view *view, const char *region,
-                      bool is_home) {
+/* A new store counts as confirmed before any contact. */
+static bool has_heard(struct currency_checker *checker, const struct view *view,
+                      const char *region) {
     Redoubt__Contact *contact = NULL;
     bool is_confirmed = false;
     const bool is_read = view_contact(view, region, &contact) == OK && contact != NULL &&
@@ -182,16 +185,32 @@ static bool has_heard(struct currency_checker *checker, const struct view *view,
 
     checker->has_seen_loss |= contact != NULL && contact->compare != 0;
     redoubt__contact__free_unpacked(contact, NULL);
-    return is_read && is_confirmed && (is_home || !checker->has_seen_loss);
+    return checker->is_ready && is_read && is_confirmed;
 }
 
-/* A peer knows only its own groups. If it has found that one of us went back in time, this region
- * therefore waits for the home of the identities, on which it depends in any case. */
-static bool is_unaware(struct currency_checker *checker, const struct view *view) {
+/* A peer names the lost groups only when this region calls it
+ * (replication/groups/group_discovery.h). A peer that was down may call first, so this region then
+ * skips its retry delay. */
+static bool is_discovering(struct currency_checker *checker, size_t n_known) {
+    const uint64_t now_ms = world_mono_ms(checker->service->world);
+
+    if (checker->has_seen_loss && n_known > checker->n_known) {
+        checker->n_known = n_known;
+        checker->discovery_ends_ms = now_ms + DISCOVERY_MS;
+        (void)scheduler_hurry(checker->service->scheduler, JOB_WATERMARKS);
+    }
+    return now_ms < checker->discovery_ends_ms;
+}
+
+/* A peer knows only its own groups. After a loss of state, a region without groups therefore waits
+ * for the home of the identities, on which it depends in any case. The home itself waits for every
+ * peer. */
+static bool is_unaware(struct currency_checker *checker, const struct view *view, size_t n_groups) {
     const struct service *service = checker->service;
     char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1],
                                     home[LIMIT_REGION_NAME + 1];
-    bool has_peer = false;
+    size_t n_peers = 0, n_heard = 0;
+    bool has_heard_home = false;
     unsigned level = 0;
 
     if (checker->has_heard_peer || service->identity_home == NULL || service->regions == NULL ||
@@ -206,13 +225,18 @@ static bool is_unaware(struct currency_checker *checker, const struct view *view
         peer_regions_next(service->regions, after, region);
         if (region[0] != '\0' && peer_regions_trust(service->regions, region) &&
             !peer_regions_is_paused(service->regions, region)) {
-            has_peer = true;
-            checker->has_heard_peer =
-                checker->is_ready &&
-                has_heard(checker, view, region, home[0] == '\0' || strcmp(home, region) == 0);
+            const bool is_heard = has_heard(checker, view, region);
+
+            n_peers++;
+            n_heard += is_heard;
+            has_heard_home |= is_heard && strcmp(home, region) == 0;
         }
-    } while (region[0] != '\0' && !checker->has_heard_peer);
-    return has_peer && !checker->has_heard_peer;
+    } while (region[0] != '\0');
+    checker->has_heard_peer =
+        !is_discovering(checker, n_heard + n_groups) &&
+        (n_groups > 0 ||
+         (n_heard > 0 && (!checker->has_seen_loss || has_heard_home || n_heard == n_peers)));
+    return n_peers > 0 && !checker->has_heard_peer;
 }
 
 static enum errc find_duties(struct currency_checker *checker, struct currency_duties *ret) {
@@ -228,7 +252,7 @@ static enum errc find_duties(struct currency_checker *checker, struct currency_d
             has_identity_group |= config_is_of_identities(groups->items[i]->config);
         }
     }
-    ret->is_unaware = code == OK && ret->n_ids == 0 && is_unaware(checker, view);
+    ret->is_unaware = code == OK && !has_identity_group && is_unaware(checker, view, ret->n_ids);
     view_free(view);
     if (code == OK && ret->n_ids > 0 && !has_identity_group) {
         code = identity_home_find(checker->service, &home);

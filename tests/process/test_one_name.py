@@ -18,11 +18,12 @@ import pytest
 import groups
 import wire
 from app_commands import refusal, run, without
-from cluster import BINARY, Cluster, eventually
+from cluster import BINARY, REGIONS, Cluster, eventually
 from groups import EAST, EUROPE, GROUP, WEST
 from test_group_automatic import NAME, both_ways, links, write
 from test_group_automatic import deployment as new_deployment
-from test_group_home import IDENTITIES, rebuild, settle
+from test_group_home import IDENTITIES, OUTSIDE, rebuild, settle
+from test_group_home import deployment as home_deployment
 from timing import within
 
 BEHIND = "x-redoubt-behind-ms"
@@ -264,6 +265,22 @@ def test_a_region_that_has_heard_of_no_peer_is_not_current():
         assert current_nodes(cluster) == []
         cluster.start(EUROPE)
         wait_current(cluster, WEST, EUROPE)
+
+
+def test_a_rebuilt_home_is_not_current_without_its_identities():
+    """Only a region outside the group answers at first. A member returns when the home calls it only rarely."""
+    with home_deployment(regions=(*REGIONS, OUTSIDE), has_faults=False) as cluster:
+        cluster.client(EAST, service="iam").create_user(UserName="kept")
+        cluster.kill(WEST)
+        cluster.kill(EUROPE)
+        rebuild(cluster, EAST)
+        cluster.start(EAST)
+        for _ in range(100):
+            assert not is_current(cluster, EAST)
+            time.sleep(0.1)
+        cluster.start(WEST, wait=False).start(EUROPE, wait=False)
+        eventually(lambda: is_current(cluster, EAST), every=0.02)
+        assert cluster.client(EAST, service="iam").get_user(UserName="kept")
 
 
 # --- Our own clients ---
