@@ -30,13 +30,14 @@ def rewrite(world, secret, n_writes):
 
 def values(world, **members):
     secret = Secret(world, new_name("app/value")).create(**members)
+    is_settled = secret.n_tries == 1  # a try without an answer may still arrive, and create a deleted secret again
     rewrite(world, secret, 12)
     action, members = world.rng.choice((("TagResource", {"Tags": [{"Key": "team", "Value": "blue"}]}), ("UpdateSecret", {"Description": "changed"}),
                                         ("PutResourcePolicy", {"ResourcePolicy": DESCRIBE}),
                                         ("UpdateSecretVersionStage", {"VersionStage": "tested", "MoveToVersionId": secret.version})))
     secret.call(action, SecretId=secret.id, **members)
     ending = world.rng.choice(("keep", "keep", "delete", "schedule"))
-    if ending == "delete":
+    if ending == "delete" and is_settled:
         secret.change(MISSING, "DeleteSecret", done_if=["ResourceNotFoundException"], SecretId=secret.id, ForceDeleteWithoutRecovery=True)
     elif ending == "schedule":
         secret.change("InvalidRequestException", "DeleteSecret", done_if=["InvalidRequestException"], SecretId=secret.id)
