@@ -384,3 +384,14 @@ enum errc http_call(const struct http_call *call, struct http_answer *ret, struc
     curl_slist_free_all(headers);
     return code;
 }
+
+enum errc http_get_direct(const char *url, unsigned timeout_ms, struct http_answer *ret,
+                          struct err *err) {
+    const struct http_call call = {.method = "GET",
+                                   .url = url,
+                                   .networks = HTTP_ANY_NETWORK,
+                                   .timeout_ms = timeout_ms,
+                                   .is_direct = true};
+
+    return http_call(&call, ret, err);
+}

@@ -82,5 +82,9 @@ struct http_answer {
  * LIMIT_FUNCTION_ANSWER. `err` says which, and never quotes the server. */
 MUSTCHECK enum errc http_call(const struct http_call *call, struct http_answer *ret,
                               struct err *err);
+/* Sends a GET without a proxy, to any network. The URL must come from the operator, as that of a
+ * node's health check does. */
+MUSTCHECK enum errc http_get_direct(const char *url, unsigned timeout_ms, struct http_answer *ret,
+                                    struct err *err);
 
 #endif

@@ -17,12 +17,6 @@ enum { TEST_WAIT_MS = 2000, TEST_POLL_MS = 10 };
 
 static enum errc ask_listener(const char *listen, bool is_live_enough, struct err *err) {
     char address[SERVER_PLACE_ADDRESS], url[sizeof(address) + sizeof("http:///readyz")];
-    /* Any network is allowed, because the address comes from the operator's configuration. */
-    const struct http_call call = {.method = "GET",
-                                   .url = url,
-                                   .networks = HTTP_ANY_NETWORK,
-                                   .timeout_ms = TIMEOUT_MS,
-                                   .is_direct = true};
     struct http_answer answer = {.status = 0};
     struct err why;
     enum errc code;
@@ -30,7 +24,7 @@ static enum errc ask_listener(const char *listen, bool is_live_enough, struct er
     server_place_local(listen, address);
     (void)snprintf(url, sizeof(url), "http://%s%s", address, is_live_enough ? "/livez" : "/readyz");
     buf_init(&answer.body, REASON_MAX);
-    code = http_call(&call, &answer, &why);
+    code = http_get_direct(url, TIMEOUT_MS, &answer, &why);
     if (code != OK) {
         code = err_set(err, code, "the node does not answer at %.200s: %.200s", url, why.message);
     } else if (answer.status != HTTP_OK) {

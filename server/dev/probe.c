@@ -12,18 +12,13 @@ enum { HEALTH_MAX = 16 * 1024, HTTP_OK = 200 };
 
 bool probe_health(const char *host, unsigned port, json_t **ret) {
     char url[LIMIT_ADDRESS + 32];
-    const struct http_call call = {.method = "GET",
-                                   .url = url,
-                                   .networks = HTTP_ANY_NETWORK,
-                                   .timeout_ms = PROBE_MS,
-                                   .is_direct = true};
     struct http_answer answer = {.status = 0};
     struct err ignored;
     bool has_answer;
 
     (void)snprintf(url, sizeof(url), "http://%.*s:%u/health", LIMIT_ADDRESS, host, port);
     buf_init(&answer.body, HEALTH_MAX);
-    has_answer = http_call(&call, &answer, &ignored) == OK;
+    has_answer = http_get_direct(url, PROBE_MS, &answer, &ignored) == OK;
     if (ret != NULL &&
         (!has_answer || json_text_parse(answer.body.data, answer.body.len, ret, NULL) != OK)) {
         *ret = NULL;

@@ -17,16 +17,12 @@
 enum { REST_MS = 1000, PROBE_MS = 2000 };
 
 static bool passes(const char *url) {
-    const struct http_call call = {.method = "GET",
-                                   .url = url,
-                                   .networks = HTTP_ANY_NETWORK,
-                                   .timeout_ms = PROBE_MS,
-                                   .is_direct = true};
     struct http_answer answer = {.status = 0};
     struct err ignored;
 
     buf_init(&answer.body, 1024);
-    const bool is_ok = http_call(&call, &answer, &ignored) == OK && answer.status == 200;
+    const bool is_ok =
+        http_get_direct(url, PROBE_MS, &answer, &ignored) == OK && answer.status == 200;
 
     buf_fini(&answer.body);
     return is_ok;
