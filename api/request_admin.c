@@ -6,6 +6,7 @@
 #include "api/request_state.h"
 #include "api/task.h"
 #include "base/log.h"
+#include "base/metrics.h"
 #include "base/node_id.h"
 
 #include <inttypes.h>
@@ -278,6 +279,18 @@ static enum errc find_home(struct request *request) {
     return request_find_home(request);
 }
 
+/* A region that has just started may have lost the identities, and would then lose this change. */
+static enum step_result await_regions(struct request *request) {
+    if (metric_clock_us() - request->start_us < (uint64_t)LIMIT_ELECTION_WAIT_MS * 1000) {
+        return request_pause(request, AT_ADMIT);
+    }
+    return request_fail(request, err_set(&request->err, ERR_UNAVAILABLE,
+                                         "%s has not heard from its peers since it started, and "
+                                         "may have lost the identities. Nothing was changed. "
+                                         "Start another site, and try again.",
+                                         request->service->region));
+}
+
 enum step_result step_admit(struct request *request) {
     const struct task *task = request->task;
     enum errc code = admit(request);
@@ -288,6 +301,10 @@ enum step_result step_admit(struct request *request) {
     }
     if (code != OK) {
         return request_fail(request, code);
+    }
+    if (task->site == RUNS_AT_HOME && !route_leaves_region(&request->route) &&
+        request_waits_for_regions(request)) {
+        return await_regions(request);
     }
     switch (task->site) {
     case RUNS_HERE:

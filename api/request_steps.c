@@ -676,10 +676,11 @@ bool request_waits_for_regions(const struct request *request) {
     const struct service *service = request->service;
     const bool may_be_grouped = aws_service_has_secrets(request->op->service) ||
                                 (request->op->service == AWS_KMS && service->identity_home != NULL);
+    const bool changes_identities = request->task != NULL ? request->task->site == RUNS_AT_HOME
+                                                          : request_changes_identities(request);
     const bool is_concerned =
         request->op->class == OP_WRITE
-            ? service->identity_home != NULL &&
-                  (may_be_grouped || request_changes_identities(request))
+            ? service->identity_home != NULL && (may_be_grouped || changes_identities)
             : may_be_grouped && !request->op->stateless && !request->context.stale;
 
     return is_concerned && !confirmation_is_over(service->confirmation, service->engine,

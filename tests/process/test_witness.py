@@ -244,6 +244,8 @@ def test_a_rebuilt_site_that_reaches_only_the_witness_does_not_call_its_secrets_
         for call, members in (("get_secret_value", {"SecretId": NAME}), ("create_secret", {"Name": NAME, "SecretString": "again"})):
             with pytest.raises(botocore.exceptions.ClientError, match="ServiceUnavailable"):
                 getattr(cluster.client(EAST), call)(**members)
+        done = groups.run(cluster, EAST, "config", "set", "identity.provider_hosts=lost.example.com")
+        assert done.returncode == 1 and "has not heard" in done.stderr, done.stdout + done.stderr
         start(cluster, WEST)
         write(cluster, EAST)
         assert "first" in values(cluster, EAST) and cluster.metric(EAST, "redoubt_witness_rejected_messages_total") == 0
