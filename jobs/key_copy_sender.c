@@ -10,6 +10,7 @@
 #include "storage/engine/key.h"
 #include "storage/groups/group_role.h"
 #include "storage/key_copies.h"
+#include "storage/lives.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -25,6 +26,7 @@ enum {
 struct key_copy_receiver {
     char region[LIMIT_REGION_NAME + 1];
     uint64_t digest;    /* identifies the copies that were last sent */
+    uint64_t life;      /* the receiver's incarnation */
     uint64_t repeat_ms; /* monotonic; the time at which the same copies are sent again */
     bool is_silent;     /* the latest call has failed */
 };
@@ -59,6 +61,18 @@ static void add_receiver(struct key_copy_sender *sender, const char *region, siz
     (*n)++;
 }
 
+/* A member that has restarted may have lost the copies, and may soon be the only one left. */
+static void note_restart(struct key_copy_receiver *receiver, const struct view *view) {
+    Redoubt__Contact *contact = NULL;
+
+    if (view_contact(view, receiver->region, &contact) == OK && contact != NULL &&
+        contact->n_lives > 0 && contact->lives[contact->n_lives - 1]->id != receiver->life) {
+        receiver->life = contact->lives[contact->n_lives - 1]->id;
+        receiver->repeat_ms = 0;
+    }
+    redoubt__contact__free_unpacked(contact, NULL);
+}
+
 static enum errc find_receivers(struct key_copy_sender *sender, const struct view *view) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     const enum errc code = view_groups(view, &groups);
@@ -72,6 +86,9 @@ static enum errc find_receivers(struct key_copy_sender *sender, const struct vie
         }
     }
     sender->n_receivers = n;
+    for (size_t i = 0; i < n; i++) {
+        note_restart(&sender->receivers[i], view);
+    }
     return code;
 }
 

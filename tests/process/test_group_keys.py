@@ -393,6 +393,21 @@ def test_a_member_gets_its_lost_multi_region_keys_back(damage):
 
 
 @pytest.mark.only_simulated
+def test_a_member_that_has_gone_back_can_soon_return_the_keys_of_another():
+    with deployment(has_faults=False) as cluster:
+        put_back, key = take_snapshot(cluster, WEST), create_shared_key(cluster)
+        time.sleep(1)
+        cluster.kill(WEST)
+        put_back()
+        cluster.start(WEST)
+        time.sleep(3)
+        cluster.kill(EUROPE)
+        rebuild(cluster, EAST)
+        cluster.start(EAST)
+        eventually(lambda: state_in(cluster, EAST, key) == "Enabled", what="the key")
+
+
+@pytest.mark.only_simulated
 def test_a_deleted_replica_key_does_not_come_back_from_a_member_that_has_missed_the_deletion():
     with deployment(has_faults=False) as cluster:
         key = create_shared_key(cluster)
