@@ -1,6 +1,7 @@
 #include "api/peer/settings_endpoint.h"
 
 #include "api/identity_home.h"
+#include "api/request_regions.h"
 #include "api/response.h"
 #include "replication/wire.h"
 
@@ -12,7 +13,9 @@ void witness_settings_handle(struct exchange *exchange, const struct service *se
 
     buf_init(&body, WITNESS_SETTINGS_MAX);
     if (atomic_load(&service->awaits_identities) || identity_home_find(service, &home) != OK ||
-        home.region[0] != '\0') {
+        home.region[0] != '\0' ||
+        !confirmation_is_over(service->confirmation, service->engine, service->regions,
+                              service->world)) {
         response_send_text(exchange, 409, "this region is not the home of the identities");
         return;
     }
