@@ -23,8 +23,6 @@ KNOWN = [
     Known("started-alone", "A region that has lost its group, and starts without reaching any member, serves clients as if it had no group. "
           "Its tokens work nowhere else.",
           "secret-kept identity-kept token", "started-alone !unanswered", (1000143, 1000086)),
-    Known("no-home", "A member that is rebuilt while the home of the identities is lost refuses all users until somebody moves the home.",
-          "identity-kept", "refused before-group first-home-removed !automatic", (464,)),
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
           "writes secret-kept replacement", "before-key keyed|impaired keyed|!wrong-state", (68, 108)),
 ]

@@ -226,9 +226,11 @@ class Nemesis(Health):
 
     def replace_destroyed_member(self):
         (lost,), node = self.damaged, self.rng.choice(self.serving_nodes())
-        for option, region in (("--add-region", self.spare[0]), ("--remove-region", lost)):
-            if self.deployment.run(node, "failover-group", "update", GROUP, option, region).returncode != 0:
-                return False
+        commands = [("failover-group", "update", GROUP, *change) for change in (("--add-region", self.spare[0]), ("--remove-region", lost))]
+        if self.world.plan.mode != "automatic":  # `status` advises this if the lost member was the home of the identities
+            commands.insert(0, ("region", "move-home", self.deployment.region_of(node), "--force"))
+        if any(self.deployment.run(node, *words).returncode != 0 for words in commands):
+            return False
         self.deployment.members = [region for region in self.deployment.members if region != lost] + [self.spare.pop(0)]
         self.active.clear()
         self.damaged.clear()

@@ -62,7 +62,6 @@ class World:
         nemesis, signing_region = self.nemesis, self.plan.signing_region
         present = {"restarted": nemesis.restarted, "impaired": nemesis.active,
                    "signing-region-removed": signing_region not in self.deployment.members,
-                   "first-home-removed": self.plan.members[0] not in self.deployment.members,
                    "signing-region-away": signing_region not in map(self.deployment.region_of, nemesis.serving_nodes()),
                    "home-moved": any("directory.move" in line for _, line in self.deployment.logs())}
         return {*self.circumstances, *(f"during-{fault.kind}" for fault in nemesis.active), *(word for word, is_true in present.items() if is_true)}
