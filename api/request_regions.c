@@ -8,6 +8,9 @@
 
 /* A peer can confirm this region's start before this region has asked it for its groups. */
 enum { DISCOVERY_MS = 2 * LIMIT_WATERMARKS_IDLE_MS };
+/* The peer that has returned one group is asked for the others at once
+ * (api/status/currency_check.c). */
+enum { OTHER_GROUPS_MS = 3000 };
 
 /* Returns true if every peer region has compared its replication state with this region's since
  * this region started (view_is_confirmed). Paused peers are skipped: they cannot be contacted. */
@@ -51,6 +54,15 @@ static bool has_group_with_witness(const struct view *view) {
     return has_group;
 }
 
+static bool awaits_identity_group(struct confirmation *confirmation, const struct view *view,
+                                  uint64_t now_ms) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+
+    return atomic_load(&confirmation->has_lacked_group) &&
+           (view_identity_group(view, &groups) != OK || groups == NULL) &&
+           !has_lasted(&confirmation->returned_ms, now_ms, OTHER_GROUPS_MS);
+}
+
 bool confirmation_is_over(struct confirmation *confirmation, struct engine *engine,
                           struct peer_regions *regions, const struct world *world) {
     if (confirmation == NULL || atomic_load(&confirmation->is_over)) {
@@ -66,10 +78,14 @@ bool confirmation_is_over(struct confirmation *confirmation, struct engine *engi
     struct view *view = view_new(engine);
     const bool has_heard = view != NULL && (regions == NULL || all_have_heard(view, regions));
     const bool lacks_group = view == NULL || (is_witnessed && !has_group_with_witness(view));
+    const bool has_all_groups = !lacks_group && !awaits_identity_group(confirmation, view, now_ms);
 
     view_free(view);
+    if (lacks_group) {
+        atomic_store(&confirmation->has_lacked_group, true);
+    }
     if (lacks_group ? has_heard && has_lasted(&confirmation->heard_ms, now_ms, DISCOVERY_MS)
-                    : has_heard || is_late) {
+                    : has_all_groups && (has_heard || is_late)) {
         atomic_store(&confirmation->is_over, true);
     }
     return atomic_load(&confirmation->is_over);

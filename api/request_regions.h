@@ -7,7 +7,8 @@
  * which it learns in the same exchange (replication/groups/group_discovery.h). A witness cannot
  * always hand a lost group back, because the region may have lost its key too. If a witness probes
  * a region that has no group with a witness, that region therefore waits for its peers without a
- * limit.
+ * limit. When that group has returned, the region waits a moment longer for the group of the
+ * identities.
  *
  * Each node checks its own state, so followers wait too. Thread-safe. */
 #ifndef API_REQUEST_REGIONS_H
@@ -26,6 +27,8 @@ struct confirmation {
     atomic_uint_fast64_t begun_ms; /* monotonic; the time of the first check, or 0 */
     atomic_bool is_witnessed;      /* a witness has probed this region as a member of a group */
     atomic_uint_fast64_t heard_ms; /* the first check that has found all peers but no such group */
+    atomic_bool has_lacked_group;
+    atomic_uint_fast64_t returned_ms; /* the first check that has found the lacking group */
 };
 
 /* Returns true if reads may proceed or `confirmation` is NULL. The local state must be current. */

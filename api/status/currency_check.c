@@ -28,8 +28,9 @@ struct currency_checker {
     bool is_ready; /* the node has been ready; until then, the store may show the contacts of the
                       former incarnation */
     bool has_heard_peer;
-    bool has_seen_loss; /* a peer or this region has gone back in time */
-    size_t n_known;     /* the confirmed peers and the groups that were counted after that loss */
+    bool has_seen_loss;    /* a peer or this region has gone back in time */
+    size_t n_first_groups; /* the number of groups when the node got ready; SIZE_MAX before */
+    size_t n_known; /* the confirmed peers and the groups that were counted after that loss */
     uint64_t discovery_ends_ms;
     uint64_t lapsed_ms; /* since when the node is not current, or 0 */
     bool is_logged;
@@ -45,6 +46,7 @@ struct currency_checker *currency_checker_new(struct service *service) {
 
     if (checker != NULL) {
         checker->service = service;
+        checker->n_first_groups = SIZE_MAX;
         CHECK(pthread_mutex_init(&checker->lock, NULL) == 0);
     }
     return checker;
@@ -220,6 +222,8 @@ static bool is_unaware(struct currency_checker *checker, const struct view *view
     if (identity_home_elsewhere(service, home, sizeof(home)) != OK) {
         return true;
     }
+    /* A group that arrives before any peer has confirmed this region is one that it had lost. */
+    checker->has_seen_loss |= n_groups > checker->n_first_groups;
     do {
         memcpy(after, region, sizeof(after));
         peer_regions_next(service->regions, after, region);
@@ -251,6 +255,9 @@ static enum errc find_duties(struct currency_checker *checker, struct currency_d
             ret->ids[ret->n_ids++] = groups->items[i]->id;
             has_identity_group |= config_is_of_identities(groups->items[i]->config);
         }
+    }
+    if (code == OK && !ret->is_starting && checker->n_first_groups == SIZE_MAX) {
+        checker->n_first_groups = ret->n_ids;
     }
     ret->is_unaware = code == OK && !has_identity_group && is_unaware(checker, view, ret->n_ids);
     view_free(view);

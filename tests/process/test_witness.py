@@ -7,6 +7,7 @@ import botocore.exceptions
 import pytest
 
 import groups
+import simulator
 from cluster import ACCOUNT, BINARY, eventually
 from groups import EAST, GROUP, WEST
 from test_directory import knows, users
@@ -249,6 +250,31 @@ def test_a_rebuilt_site_that_reaches_only_the_witness_does_not_call_its_secrets_
         start(cluster, WEST)
         write(cluster, EAST)
         assert "first" in values(cluster, EAST) and cluster.metric(EAST, "redoubt_witness_rejected_messages_total") == 0
+
+
+@pytest.mark.only_simulated
+@pytest.mark.parametrize("cut_seconds", [18, 19.3, 21.6, 24.2])  # the cut ends at different moments of the retry delay
+def test_a_rebuilt_home_changes_no_identity_before_it_has_them_again(cut_seconds):
+    """The primary returns its group at once, whereas the rebuilt home would ask for the other groups only after its retry delay."""
+    def set_link(is_cut):
+        for source, target in both_ways((EAST, WEST)):
+            simulator.set_link(cluster.simulated_host(source), cluster.simulated_host(target), 0.04, is_cut)
+
+    def tag_user():
+        try:
+            return cluster.client(EAST, service="iam").tag_user(UserName="kept", Tags=[{"Key": "a", "Value": "b"}])
+        except botocore.exceptions.ClientError as error:
+            assert error.response["Error"]["Code"] != "NoSuchEntity"
+    with deployment() as cluster:
+        groups.command(cluster, EAST, "failover-group", "update", GROUP, "--no-automatic")
+        cluster.client(EAST, service="iam").create_user(UserName="kept")
+        groups.switchover(cluster, WEST)
+        rebuild(cluster, EAST)
+        set_link(is_cut=True)
+        start(cluster, EAST)
+        time.sleep(cut_seconds)
+        set_link(is_cut=False)
+        assert any(tag_user() or time.sleep(0.02) for _ in range(1000))
 
 
 # --- A witness that lies ---
