@@ -60,7 +60,7 @@ struct acceptor {
 
 LIST_HEAD(connection_list, connection);
 LIST_HEAD(exchange_list, exchange);
-LIST_HEAD(timer_list, worker_timer);
+TAILQ_HEAD(timer_list, worker_timer);
 LIST_HEAD(relay_list, relay);
 
 struct connection_queue {

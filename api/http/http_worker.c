@@ -23,7 +23,8 @@ enum {
 static _Thread_local struct worker *worker_of_thread;
 
 struct worker_timer {
-    LIST_ENTRY(worker_timer) link;
+    TAILQ_ENTRY(worker_timer) link;
+    struct worker *worker;
     struct event event;
     void (*run)(void *arg);
     void *arg;
@@ -246,7 +247,7 @@ static void worker_on_sweep(evutil_socket_t fd, short what, void *arg) {
 /* --- timers --- */
 
 static void timer_remove(struct worker_timer *timer) {
-    LIST_REMOVE(timer, link);
+    TAILQ_REMOVE(&timer->worker->timers, timer, link);
     (void)evtimer_del(&timer->event);
     free(timer);
 }
@@ -276,7 +277,8 @@ struct worker_timer *worker_timer_start(struct worker *worker, unsigned ms, void
         free(timer);
         return NULL;
     }
-    LIST_INSERT_HEAD(&worker->timers, timer, link);
+    timer->worker = worker;
+    TAILQ_INSERT_TAIL(&worker->timers, timer, link);
     return timer;
 }
 
@@ -362,9 +364,10 @@ void worker_post_stop(struct worker *worker) {
     worker_post(worker, &worker->stop_task);
 }
 
-/* Ahead of its time. True if there was one. */
+/* Runs the oldest timer ahead of its time, and returns false if there is none. A request that
+ * pauses again and again thus meets its deadline, and ends. */
 static bool worker_run_timer(struct worker *worker) {
-    struct worker_timer *timer = LIST_FIRST(&worker->timers);
+    struct worker_timer *timer = TAILQ_FIRST(&worker->timers);
 
     if (timer != NULL) {
         timer_on_due(-1, EV_TIMEOUT, timer);
@@ -441,7 +444,7 @@ enum errc worker_init(struct worker *worker, struct http_server *server, struct 
     LIST_INIT(&worker->closed);
     admission_init(&worker->admission);
     LIST_INIT(&worker->exchanges);
-    LIST_INIT(&worker->timers);
+    TAILQ_INIT(&worker->timers);
     LIST_INIT(&worker->busy_relays);
     LIST_INIT(&worker->idle_relays);
     /* Room for the longest head that a client may send back to us, and our own lines. */
@@ -470,7 +473,7 @@ void worker_fini(struct worker *worker) {
     while ((exchange = LIST_FIRST(&worker->exchanges)) != NULL) {
         exchange_free(exchange);
     }
-    while ((timer = LIST_FIRST(&worker->timers)) != NULL) {
+    while ((timer = TAILQ_FIRST(&worker->timers)) != NULL) {
         worker_timer_cancel(timer);
     }
     relay_close_all(worker);

@@ -95,10 +95,13 @@ static void test_drain_then_post(void **state) {
     http_server_stop(server, 1000);
 }
 
+enum { POLLS_MAX = 1000 };
+
 struct waiting {
     struct worker_task task;
     struct worker *worker;
     atomic_bool is_set, ran;
+    unsigned n_polls;
 };
 
 static void waiting_run(void *arg) {
@@ -106,10 +109,20 @@ static void waiting_run(void *arg) {
     atomic_store(&waiting->ran, true);
 }
 
+/* Polls until the other timer has run, as a paused request does until its deadline. */
+static void waiting_poll(void *arg) {
+    struct waiting *waiting = arg;
+
+    if (!atomic_load(&waiting->ran) && ++waiting->n_polls < POLLS_MAX) {
+        CHECK(worker_timer_start(waiting->worker, 1000, waiting_poll, waiting) != NULL);
+    }
+}
+
 static void waiting_set(struct worker_task *task) {
     struct waiting *waiting = CONTAINER_OF(task, struct waiting, task);
     atomic_store(&waiting->is_set,
                  worker_timer_start(waiting->worker, 3600 * 1000, waiting_run, waiting) != NULL);
+    waiting_poll(waiting);
 }
 
 /* What waits for its time may own memory: it runs when there is no more time. */
@@ -131,6 +144,7 @@ static void test_timers_run_at_the_end(void **state) {
     (void)close(fd);
     http_server_stop(server, 1000);
     assert_true(atomic_load(&waiting.ran));
+    assert_true(waiting.n_polls < POLLS_MAX);
 }
 
 static void test_stop_before_start(void **state) {
