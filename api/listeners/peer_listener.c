@@ -37,10 +37,27 @@ static bool is_own_node(const struct exchange *exchange, const struct service *s
 
 /* --- POST /v1/forward --- */
 
+/* A node with a wrong clock would refuse every signature. After a 503, the other region calls
+ * another node. */
+static bool leaves_to_other_nodes(const struct service *service) {
+    struct node_status status;
+
+    if (!atomic_load(&service->vitals.has_wrong_clock)) {
+        return false;
+    }
+    node_status(service->node, &status);
+    return status.n_members > 1;
+}
+
 static void forward_handle(struct exchange *exchange, const struct service *service) {
     const struct http_request *outer = exchange_request(exchange);
     struct http_request inner;
-    enum errc code = http_request_read(outer->body.data, outer->body.len, &inner);
+
+    if (!is_own_node(exchange, service) && leaves_to_other_nodes(service)) {
+        response_send_text(exchange, 503, "the clock of this node is wrong");
+        return;
+    }
+    const enum errc code = http_request_read(outer->body.data, outer->body.len, &inner);
 
     if (code != OK) {
         response_send_text(exchange, peer_status(code), "not one HTTP request");

@@ -281,6 +281,18 @@ def test_a_day_of_a_wrong_clock_does_not_spread():
         assert days_in(cluster, EAST, "app/db") == (None, {"AWSCURRENT": None})
 
 
+@pytest.mark.only_simulated
+def test_a_member_stops_forwarding_to_a_node_whose_clock_is_wrong():
+    with groups.deployment((EAST, WEST), nodes=3) as cluster:
+        client = cluster.client(EAST, via=WEST, retries=3)
+        for number, node in enumerate(cluster.nodes_of(EAST)):
+            simulator.set_clock(cluster.simulated_host(node), -1200)
+            time.sleep(10)
+            client.create_secret(Name=f"app/{number}", SecretString="x")
+            simulator.set_clock(cluster.simulated_host(node), 0)
+            cluster.wait_ready(node)
+
+
 # ---- page tokens ----
 
 def test_a_list_continues_in_every_member():
