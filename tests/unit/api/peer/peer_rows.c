@@ -62,6 +62,9 @@ void exchange_reply(struct exchange *exchange, const struct http_response *respo
 void exchange_reply_raw(struct exchange *exchange, const uint8_t *data, size_t len) {
     exchange->n_seen++;
 }
+void node_status(const struct node *node, struct node_status *ret) {
+    *ret = (struct node_status){.n_members = 1};
+}
 bool node_has_member(const struct node *node, uint64_t id) {
     return id == MEMBER;
 }
