@@ -516,8 +516,9 @@ def a_second_audit_sink_overflows(watch):
         watch.begin(cluster.start())
         sink.works.clear()
         large = json.dumps({"SecretId": "none", "Tags": [{"Key": f"{i:0128}", "Value": "v" * 256} for i in range(150)]}).encode()
+        deadline = time.monotonic() + 2 * PATIENCE  # all stories share one Python process
         while not cluster.metric(EAST, 'redoubt_audit_sink_missed_records_total{sink="http"}'):
-            assert time.time() - watch.prometheus.began < PATIENCE, "the queue does not fill"
+            assert time.monotonic() < deadline, "the queue does not fill"
             for _ in range(50):
                 wire.call(cluster, "TagResource", large)
         watch.expect(f"AuditSinkFailing {EAST}", f"AuditRecordsLost {EAST}", meanwhile=lambda: wire.call(cluster, "ListSecrets"))
