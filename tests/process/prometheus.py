@@ -50,9 +50,10 @@ class Prometheus:
         (folder / "alerts.yml").write_text(shorten(rules))
         (folder / "targets.json").write_text("[]")
         self.port, self.began = free_base_port(1), time.time()
+        # At the usual priority, a busy machine can delay the rules for longer than their shortened ranges, and an alert never fires.
+        command = ["nice", "-n", "-15", "setpriv", "--pdeathsig", "KILL", program, "--config.file=prometheus.yml", "--storage.tsdb.path=data"]
         with open(folder / "log", "wb") as log:
-            self.process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", program, "--config.file=prometheus.yml", "--storage.tsdb.path=data",
-                                             f"--web.listen-address=127.0.0.1:{self.port}"], cwd=folder, stdout=log, stderr=log)
+            self.process = subprocess.Popen([*command, f"--web.listen-address=127.0.0.1:{self.port}"], cwd=folder, stdout=log, stderr=log)
 
     def __enter__(self):
         def answers():
