@@ -343,7 +343,7 @@ class Writer(Worker):
         with within(1, "a write"):
             self.client.tag_resource(SecretId=NAME, Tags=[{"Key": "n", "Value": str(self.n_writes)}])
         self.n_writes += 1
-        time.sleep(0.01)
+        time.sleep(0.01 if self.n_writes % 100 else 0.3)  # without a gap in the writes, the members may never be in sync at once
 
 
 def test_a_witness_is_added_and_removed_without_a_pause():
