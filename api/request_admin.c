@@ -279,7 +279,9 @@ static enum errc find_home(struct request *request) {
     return request_find_home(request);
 }
 
-/* A region that has just started may have lost the identities, and would then lose this change. */
+/* Delays a change of identities until this region has heard from its peers. If the region was
+ * rebuilt, their copy of the identities will replace its own, and an earlier change would be lost.
+ */
 static enum step_result await_regions(struct request *request) {
     if (metric_clock_us() - request->start_us < (uint64_t)LIMIT_ELECTION_WAIT_MS * 1000) {
         return request_pause(request, AT_ADMIT);

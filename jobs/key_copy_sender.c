@@ -61,7 +61,9 @@ static void add_receiver(struct key_copy_sender *sender, const char *region, siz
     (*n)++;
 }
 
-/* A member that has restarted may have lost the copies, and may soon be the only one left. */
+/* Makes the copies due at once for a member that has restarted, because it may have been restored
+ * without them. It needs them to return this region's multi-Region keys if this region is lost
+ * next. */
 static void note_restart(struct key_copy_receiver *receiver, const struct view *view) {
     Redoubt__Contact *contact = NULL;
 

@@ -364,8 +364,9 @@ void worker_post_stop(struct worker *worker) {
     worker_post(worker, &worker->stop_task);
 }
 
-/* Runs the oldest timer ahead of its time, and returns false if there is none. A request that
- * pauses again and again thus meets its deadline, and ends. */
+/* Runs the oldest timer early, during a shutdown. Returns false if there is none. The order
+ * matters: a request that polls starts a new timer for each pause, and ends only when the older
+ * timer of its deadline runs. */
 static bool worker_run_timer(struct worker *worker) {
     struct worker_timer *timer = TAILQ_FIRST(&worker->timers);
 

@@ -30,7 +30,7 @@ struct currency_checker {
     bool has_heard_peer;
     bool has_seen_loss;    /* a peer or this region has gone back in time */
     size_t n_first_groups; /* the number of groups when the node got ready; SIZE_MAX before */
-    size_t n_known; /* the confirmed peers and the groups that were counted after that loss */
+    size_t n_known;        /* the most confirmed peers plus groups counted since a loss */
     uint64_t discovery_ends_ms;
     uint64_t lapsed_ms; /* since when the node is not current, or 0 */
     bool is_logged;
@@ -177,7 +177,9 @@ static void get_verdict(struct currency_checker *checker, uint64_t now_ms,
 
 /* --- this node's duties --- */
 
-/* A new store counts as confirmed before any contact. */
+/* Returns true if the peer `region` has acknowledged this region's present incarnation. The contact
+ * record must exist, because view_is_confirmed is also true for a new store that has reached nobody
+ * yet. */
 static bool has_heard(struct currency_checker *checker, const struct view *view,
                       const char *region) {
     Redoubt__Contact *contact = NULL;
@@ -190,9 +192,10 @@ static bool has_heard(struct currency_checker *checker, const struct view *view,
     return checker->is_ready && is_read && is_confirmed;
 }
 
-/* A peer names the lost groups only when this region calls it
- * (replication/groups/group_discovery.h). A peer that was down may call first, so this region then
- * skips its retry delay. */
+/* Returns true while this region may still learn of groups that it has lost. It learns of all of
+ * them only by calling a peer (replication/groups/group_discovery.h), and its calls to a peer that
+ * was down wait for a retry delay. A rise of `n_known` shows that a peer is back, so those calls
+ * are then sent at once. */
 static bool is_discovering(struct currency_checker *checker, size_t n_known) {
     const uint64_t now_ms = world_mono_ms(checker->service->world);
 
@@ -204,9 +207,10 @@ static bool is_discovering(struct currency_checker *checker, size_t n_known) {
     return now_ms < checker->discovery_ends_ms;
 }
 
-/* A peer knows only its own groups. After a loss of state, a region without groups therefore waits
- * for the home of the identities, on which it depends in any case. The home itself waits for every
- * peer. */
+/* Returns true if this region may belong to a group that it does not know of. Usually the answer of
+ * any peer ends that doubt. A peer knows only its own groups, though. After a loss of data, a
+ * region without groups therefore needs the answer of the home of the identities, or of every peer
+ * if it is the home itself. */
 static bool is_unaware(struct currency_checker *checker, const struct view *view, size_t n_groups) {
     const struct service *service = checker->service;
     char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1],
@@ -222,7 +226,7 @@ static bool is_unaware(struct currency_checker *checker, const struct view *view
     if (identity_home_elsewhere(service, home, sizeof(home)) != OK) {
         return true;
     }
-    /* A group that arrives before any peer has confirmed this region is one that it had lost. */
+    /* A region that gains a group this early after its start has probably lost that group. */
     checker->has_seen_loss |= n_groups > checker->n_first_groups;
     do {
         memcpy(after, region, sizeof(after));
@@ -236,10 +240,11 @@ static bool is_unaware(struct currency_checker *checker, const struct view *view
             has_heard_home |= is_heard && strcmp(home, region) == 0;
         }
     } while (region[0] != '\0');
+    const bool has_heard_enough =
+        n_heard > 0 && (!checker->has_seen_loss || has_heard_home || n_heard == n_peers);
+
     checker->has_heard_peer =
-        !is_discovering(checker, n_heard + n_groups) &&
-        (n_groups > 0 ||
-         (n_heard > 0 && (!checker->has_seen_loss || has_heard_home || n_heard == n_peers)));
+        !is_discovering(checker, n_heard + n_groups) && (n_groups > 0 || has_heard_enough);
     return n_peers > 0 && !checker->has_heard_peer;
 }
 

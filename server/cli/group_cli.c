@@ -272,7 +272,8 @@ static enum errc run_show(struct cli *cli, struct err *err) {
 /* --- create and update --- */
 
 /* Returns the number of members that the first copy still has to reach. Under steady writes a
- * member is rarely in sync, so it suffices that it has everything from `waited_ms` ago. */
+ * member is rarely in sync. It therefore also counts as reached if its lag is at most `waited_ms`,
+ * the time since the change. */
 static size_t count_waiting(const struct cli *cli, const json_t *group, int64_t waited_ms,
                             int64_t *ret_left, bool *ret_has_failed) {
     const char *newcomer =

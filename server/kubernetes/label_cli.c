@@ -58,7 +58,8 @@ static enum errc find_current_pod(const struct cli *cli, bool *ret, struct err *
     return code;
 }
 
-/* Patches the pod unless *labels, the labels that were last written, are still right. */
+/* Sets the pod's labels from the node's health. *labels holds the labels that were last written, so
+ * that an unchanged state needs no patch. */
 static enum errc update(const struct cli *cli, json_t **labels, struct err *err) {
     const bool is_current = passes(arg_text(cli, "url"));
     bool has_better = false;

@@ -55,17 +55,15 @@ class Deployment(Cluster):
             self.trace(f"{node}$ redoubt {' '.join(words)}: {' '.join((done.stdout + done.stderr).split())[:400]} (exit {done.returncode})")
         return done
 
-    def member_states(self, node, group):
-        """Returns the state of each member, or nothing if the node cannot tell. The checks poll this, so it starts no command."""
+    def lagging_members(self, node, group):
+        """Returns the members that are not in sync, or all voters if the node cannot tell. The checks poll this, so it starts no command."""
         try:
             status, answer = background.post(self.node_data(node) / "admin.sock", "/v1/groups/describe", {"group": group}, timeout=30)
         except (OSError, http.client.HTTPException):
-            return {}
-        return {row["region"]: row["state"] for row in answer["members"]} if status == 200 else {}
-
-    def lagging_members(self, node, group):
-        states = self.member_states(node, group)
-        return {region for region, state in states.items() if state not in ("primary", "in-sync")} if states else set(self.voters)
+            return set(self.voters)
+        if status != 200:
+            return set(self.voters)
+        return {row["region"] for row in answer["members"] if row["state"] not in ("primary", "in-sync")}
 
     def problems(self, node):
         """Returns the kinds of problem that `redoubt status` reports, or None if the command fails."""
