@@ -33,7 +33,7 @@ from typing import Any
 import stretched
 from deployment import REGIONS, begin, title
 from host import report_steal
-from stretched import SITES, VALUE_BYTES, Store
+from stretched import SITES, VALUE_BYTES, Load, Store
 
 PARTS = "writes", "reads", "loss", "failures", "identities", "restarts"
 NEED_MAJORITY = "loss", "identities", "restarts"  # these parts say nothing about a group whose writes do not wait for other regions
@@ -64,9 +64,10 @@ def measure_load(store: Store, clients: int, options: argparse.Namespace, name: 
     seconds = options.seconds * (3 if name == "loss" and clients == 1 else 1)
     turns = [store.load(0, "put", clients, seconds) for _ in range(options.turns)]
     store.lead(0)
-    rate, p50, p99 = (statistics.median(column) for column in zip(*turns))
-    print(f"{clients:5} clients: {rate:6.0f} /s, p50 {p50:6.1f} ms, p99 {p99:6.1f} ms", flush=True)
-    return {f"{name} {clients} rate": rate, f"{name} {clients} p50": p50, f"{name} {clients} p99": p99}
+    figures = {field: statistics.median(column) for field, column in zip(Load._fields, zip(*turns))}
+    print("{:5} clients: {rate:6.0f} /s, p50 {p50:6.1f} ms, p99 {p99:6.1f} ms".format(clients, **figures),
+          f"(turns: {', '.join(f'{turn.rate:.0f}' for turn in turns)} /s)", flush=True)
+    return {f"{name} {clients} {field}": figure for field, figure in figures.items()}
 
 
 def measure_writes(store: Store, options: argparse.Namespace, rng: random.Random) -> Figures:
@@ -191,9 +192,10 @@ def destroy_once(store: Store, primary: int, failure: Failure, rng: random.Rando
     return outage, counts
 
 
-def measure_failures(store: Store, is_automatic: bool, rng: random.Random) -> Figures:
+def measure_failures(store: Store, is_automatic: bool, turns: int, rng: random.Random) -> Figures:
     """Destroys each site while it is the primary, in both ways, and then one member. A store that needs a command loses only its first site."""
-    rounds = [(site, site, is_silent) for is_silent in (False, True) for site in (SITES if is_automatic else [0])]
+    victims = [turn % len(SITES) for turn in range(max(turns, len(SITES)))] if is_automatic else [0]
+    rounds = [(site, site, is_silent) for is_silent in (False, True) for site in victims]
     outages: dict[str, list[float]] = {}
     figures: Figures = {}
     read_hot_keys(store)
@@ -203,7 +205,7 @@ def measure_failures(store: Store, is_automatic: bool, rng: random.Random) -> Fi
         figures |= {name: figures.get(name, 0) + count for name, count in counts.items()}
     store.lead(0)
     for name, times in outages.items():
-        figures |= {f"{name} min": min(times), f"{name} max": max(times)}
+        figures |= {f"{name} min": min(times), f"{name} p50": statistics.median(times), f"{name} max": max(times)}
     return figures
 
 
@@ -276,7 +278,7 @@ def measure(store: Store, kind: str, part: str, options: argparse.Namespace) -> 
             return measure_reads(store, kind != "one")
         if part in ("identities", "restarts"):
             return measure_identities(store) if part == "identities" else measure_restarts(store)
-        return measure_loss(store, options) if part == "loss" else measure_failures(store, kind != "one", rng)
+        return measure_loss(store, options) if part == "loss" else measure_failures(store, kind != "one", options.turns, rng)
 
 
 def rows(round_trip_ms: float, loss: float) -> list[tuple[str, str, str, str]]:
@@ -287,8 +289,8 @@ def rows(round_trip_ms: float, loss: float) -> list[tuple[str, str, str, str]]:
         return f"{{{name} {clients} p50:.1f}} ({{{name} {clients} p99:.0f}}) ms"
     return [
         ("acknowledged writes lost", "{lost:.0f} of {acknowledged:.0f}", "0", "0"),
-        ("from the primary's death to the next write, `kill -9`", "{kill min:.2f} to {kill max:.2f} s", "10 s", "3 s"),
-        ("the same, black hole", "{black hole min:.2f} to {black hole max:.2f} s", "10 s", "3 s"),
+        ("from the primary's death to the next write, `kill -9`", "{kill p50:.2f} ({kill min:.2f} to {kill max:.2f}) s", "1.4 s", "0.7 s"),
+        ("the same, black hole", "{black hole p50:.2f} ({black hole min:.2f} to {black hole max:.2f}) s", "2 s", "1.3 s"),
         ("from a member's death to the next write, black hole", "{member max:.2f} s", "10 s", "3 s"),
         ("two of three regions return from a power cut: the next write", "{power cut min:.2f} to {power cut max:.2f} s", "5 s", ""),
         ("a new user at the home: p50", "{user p50:.1f} ms", *latency),
@@ -301,14 +303,15 @@ def rows(round_trip_ms: float, loss: float) -> list[tuple[str, str, str, str]]:
           for clients in CLIENTS[:3]),
         ("a write at the primary after a random pause: p50 (slowest)", "{sparse p50:.1f} ({sparse max:.0f}) ms", *latency),
         ("a write in another region: p50", "{elsewhere p50:.1f} ms", "", ""),
-        ("writes a second, 256 clients (ratio to `--acks 1`)", "{writes 256 rate:,.0f} ({writes 256 ratio:.2f})", "0.5", "0.8"),
-        ("writes a second, 1,024 clients (ratio to `--acks 1`)", "{writes 1024 rate:,.0f} ({writes 1024 ratio:.2f})", "", ""),
+        ("writes a second, 256 clients (ratio to etcd)", "{writes 256 rate:,.0f} ({writes 256 ratio:.2f})", "1.1", "3,000"),
+        ("writes a second, 1,024 clients (ratio to etcd)", "{writes 1024 rate:,.0f} ({writes 1024 ratio:.2f})", "1.5", "3"),
+        ("CPU of one of those writes: the primary; all sites", "{writes 1024 own_us:.0f}; {writes 1024 all_us:.0f} µs", "", ""),
         ("a local read in another region: p50", "{local read:.1f} ms", "", ""),
         ("a linearizable read at the primary: p50", "{linearizable read 0:.1f} ms", "", ""),
         ("a linearizable read in another region: p50", "{linearizable read 1:.1f} ms", "", ""),
         (f"{loss:g} % packet loss, 1 client: p50 (p99)", load("loss", 1), "", ""),
         (f"{loss:g} % packet loss, 256 clients: p50 (p99)", load("loss", 256), "", ""),
-        (f"{loss:g} % packet loss, 256 clients: writes a second", "{loss 256 rate:,.0f}", "", ""),
+        (f"{loss:g} % packet loss, 256 clients: writes a second (ratio to etcd)", "{loss 256 rate:,.0f} ({loss 256 ratio:.2f})", "1.2", "2"),
     ]
 
 
@@ -322,7 +325,7 @@ def print_table(results: dict[str, Figures], round_trip_ms: float, loss: float) 
         return "" if text == "0 of 0" else " ".join(words[2:]) if words[1:2] == ["to"] and words[0] == words[2] else text
     for figures in results.values():
         for name in [name for name in figures if name.endswith(" rate")]:
-            figures[name.replace("rate", "ratio")] = figures[name] / results.get("one", {}).get(name, float("nan"))
+            figures[name.replace("rate", "ratio")] = figures[name] / results.get("etcd", {}).get(name, float("nan"))
     title("summary")
     print("| | " + " | ".join(name if name == "etcd" else f"`{name}`" for name in map(STORES.__getitem__, results)) + " | bar | ambition |")
     print("|---|" + "--:|" * (len(results) + 2))
@@ -350,7 +353,7 @@ def main() -> int:
     parser.add_argument("--congestion", default="cubic", help="TCP's congestion control between the regions; bbr slows writes under load")
     parser.add_argument("--secrets", type=int, default=5000, help="in each store")
     parser.add_argument("--seconds", type=float, default=3, help="of one turn of a load")
-    parser.add_argument("--turns", type=int, default=1, help="of each load; the figures are the medians")
+    parser.add_argument("--turns", type=int, default=1, help="of each load and each kind of failure; the figures are the medians")
     options = parser.parse_args()
     if os.geteuid() != 0:
         parser.error("the benchmark creates network namespaces, so run it as root")

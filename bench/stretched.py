@@ -15,7 +15,7 @@ import tempfile
 import time
 import uuid
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 import botocore.auth
 import botocore.awsrequest
@@ -100,6 +100,18 @@ async def post(address: tuple[str, int], path: str, body: bytes, headers: dict[s
         return None
 
 
+def cpu_seconds(pid: int) -> float:
+    return sum(int(task.read_text().split()[0]) for task in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
+
+
+class Load(NamedTuple):
+    rate: float  # requests a second
+    p50: float  # in milliseconds
+    p99: float
+    own_us: float  # the CPU time of a request in the site that gets it
+    all_us: float
+
+
 class Store:
     """A product with one server in each site. Its keys are FOLDER/000000 and so on, as bench/load names them."""
     name = folder = load_prefix = ""
@@ -118,13 +130,18 @@ class Store:
                    self.keys, VALUE_BYTES, self.folder]
         return subprocess.Popen([str(word) for word in command], env=self.load_environment(site), text=True, stdout=subprocess.PIPE)
 
-    def load(self, site: int, what: str, clients: int, seconds: float = 0) -> tuple[float, float, float]:
-        """Runs bench/load, which fails if a request fails. Returns the requests a second, and their p50 and p99 in milliseconds."""
+    def load(self, site: int, what: str, clients: int, seconds: float = 0) -> Load:
+        """Runs bench/load, which fails if a request fails."""
+        before = [cpu_seconds(self.pid(one)) for one in SITES]
         with self.start_load(site, what, clients, seconds) as process:
             line = process.communicate()[0]
-        found = re.search(r"(\d+) /s +p50 +(\d+) us +p99 +(\d+) us", line)
+        found = re.search(r"(\d+) /s +p50 +(\d+) us +p99 +(\d+) us.* answered (\d+)", line)
         assert process.returncode == 0 and found, f"the load on {self.name} failed: {line}"
-        return int(found[1]), int(found[2]) / 1000, int(found[3]) / 1000
+        cpu_us = [1e6 * (cpu_seconds(self.pid(one)) - before[one]) / int(found[4]) for one in SITES]
+        return Load(int(found[1]), int(found[2]) / 1000, int(found[3]) / 1000, cpu_us[site], sum(cpu_us))
+
+    def pid(self, site: int) -> int:
+        raise NotImplementedError
 
     def address(self, site: int) -> tuple[str, int]:
         raise NotImplementedError
@@ -171,6 +188,9 @@ class Group(Store):
 
     def address(self, site: int) -> tuple[str, int]:
         return self.cluster.host(REGIONS[site]), int(self.cluster.endpoint(REGIONS[site]).rpartition(":")[2])
+
+    def pid(self, site: int) -> int:
+        return int(self.cluster.processes[REGIONS[site]].pid)
 
     def load_environment(self, site: int) -> dict[str, str]:
         return {"AWS_ACCESS_KEY_ID": self.cluster.access_key, "AWS_SECRET_ACCESS_KEY": self.cluster.secret_key, "AWS_DEFAULT_REGION": REGIONS[site]}
@@ -247,6 +267,9 @@ class Etcd(Store):
 
     def address(self, site: int) -> tuple[str, int]:
         return self.wan.network.address(site), self.CLIENT_PORT
+
+    def pid(self, site: int) -> int:
+        return self.processes[site].pid
 
     async def call(self, site: int, path: str, members: dict[str, Any]) -> Any:
         return await post(self.address(site), "/v3/" + path, json.dumps(members).encode(), {})

@@ -82,6 +82,9 @@ enum {
     LEVEL_OF_TRUSTED_RESTARTS = 12,
     /* A peer and a member of a failover group can be a witness. */
     LEVEL_OF_WITNESSES = 12,
+    /* An item of a failover group may leave out old versions, and a member notices outdated pages.
+     */
+    LEVEL_OF_ABRIDGED_ITEMS = 12,
 };
 
 #endif

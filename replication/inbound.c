@@ -54,6 +54,7 @@ struct work {
     bool is_group;           /* the batch is a failover group's message, and `items` are its page */
     bool takes_epochs;       /* the region is at LEVEL_OF_GROUPS */
     bool takes_replica_keys; /* the region is at LEVEL_OF_REPLICA_KEYS */
+    bool takes_abridged;     /* the region is at LEVEL_OF_ABRIDGED_ITEMS */
     Redoubt__InboundItem *items;
     Redoubt__InboundItem **item_ptrs;
     struct sealed_values *sealed;  /* one an item */
@@ -422,8 +423,8 @@ static bool is_part(const Redoubt__WireItem *wire) {
     return wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_PART;
 }
 
-/* The sender's failure must not replace the record that the name needs a mapping. Only a node of
- * `redoubt dev --test` sends NEED_VALUES, for a held secret. */
+/* The sender's failure must not replace the record that the name needs a mapping. NEED_VALUES comes
+ * with a secret that `redoubt dev --test` holds, and with an abridged item. */
 static enum errc take_failure(struct work *work, size_t at, struct err *err) {
     const Redoubt__WireItem *wire = work->wire->items[at];
     bool awaits_mapping = false;
@@ -504,7 +505,10 @@ static enum errc take_group_item(struct work *work, size_t at, struct err *err) 
     if (code != OK || is_of_key) {
         return code;
     }
-    if (wire->has_failure) {
+    if (wire->n_older_versions > 0 && work->takes_abridged) {
+        item->older_versions = wire->older_versions;
+        item->n_older_versions = wire->n_older_versions;
+    } else if (wire->has_failure) {
         return take_failure(work, at, err);
     }
     if (wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT && inbound_item_is_valid(wire) &&
@@ -708,6 +712,7 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
     work->keeps_overwritten = region_level >= LEVEL_OF_OVERWRITTEN;
     work->takes_epochs = region_level >= LEVEL_OF_GROUPS;
     work->takes_replica_keys = region_level >= LEVEL_OF_REPLICA_KEYS;
+    work->takes_abridged = region_level >= LEVEL_OF_ABRIDGED_ITEMS;
     work->takes_parts = level >= WIRE_LEVEL_OF_PARTS;
     if (work->wire->group != NULL && region_level >= LEVEL_OF_GROUPS) {
         code = take_group(work, region_level, err);

@@ -14,8 +14,8 @@
 
 #define FOR_PATH "/v1/replicate/for?region="
 
-/* An early page waits this long for the page before it. A longer wait would outlast the repeat. */
-enum { EARLY_PAGE_MS = 100 };
+/* An early page waits this long for the page before it, so that TCP can repeat a lost packet. */
+enum { EARLY_PAGE_MS = 500 };
 enum { LEADER_CHECK_MS = 100 };
 
 /* The state of one replication batch, from its arrival to the response. */

@@ -90,7 +90,7 @@ static void lead(struct currency_watch *watch, const struct group_scene *scene,
     watch->served_ms = scene->now_ms;
     watch->caught_up_ms = later(watch->caught_up_ms, heard_ms);
     watch->fresh_ms = later(watch->fresh_ms, asked_ms);
-    if (is_within(scene, heard_ms, HEALTH_SILENT_MS)) {
+    if (is_within(scene, heard_ms, HEALTH_CUT_OFF_MS)) {
         FIELD_SET(opinion, head, scene->head);
         FIELD_SET(opinion, age_ms, scene->now_ms - asked_ms);
     }
@@ -194,7 +194,7 @@ struct group_verdict group_currency_evaluate(struct currency_watch *watch,
     const struct group_sighting *primary = group_find_sighting(scene, group->promised->region);
     /* Without an automatic failover, a write may as well wait for a primary that restarts. */
     const uint64_t patience_ms =
-        group->config->is_automatic ? HEALTH_SILENT_MS : LIMIT_GROUP_SILENCE_MS;
+        group->config->is_automatic ? HEALTH_CUT_OFF_MS : LIMIT_GROUP_SILENCE_MS;
 
     if (watch->began_ms == 0) {
         watch->began_ms = scene->now_ms;

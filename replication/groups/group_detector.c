@@ -15,6 +15,7 @@
 enum {
     IDLE_MS = 60 * 1000,
     POLL_MS = 100,
+    HURRIED_POLL_MS = 25,
     /* After a longer gap between two rounds, this node may have missed responses itself. */
     STALL_MS = 1000,
     /* A region whose sync takes longer says that it cannot serve. The others believe that only
@@ -307,6 +308,10 @@ static void restart_observation(struct group_detector *detector, uint64_t now_ms
     }
 }
 
+static unsigned poll_ms(const struct group_detector *detector, uint64_t now_ms) {
+    return group_probes_are_hurried(&detector->probes, now_ms) ? HURRIED_POLL_MS : POLL_MS;
+}
+
 unsigned group_detector_tick(struct group_detector *detector, struct node *leader,
                              bool has_changed) {
     const bool was_leader = detector->was_leader;
@@ -326,13 +331,13 @@ unsigned group_detector_tick(struct group_detector *detector, struct node *leade
 
     if (!was_leader || passed_ms > STALL_MS) {
         restart_observation(detector, now_ms);
-    } else if (passed_ms < POLL_MS && !detector->has_votes) {
-        return (unsigned)(POLL_MS - passed_ms);
+    } else if (passed_ms < poll_ms(detector, now_ms) && !detector->has_votes) {
+        return (unsigned)(poll_ms(detector, now_ms) - passed_ms);
     }
     detector->round_ms = now_ms;
     detector->has_votes = false;
     run_round(detector);
-    return detector->has_work ? POLL_MS : IDLE_MS;
+    return detector->has_work ? poll_ms(detector, now_ms) : IDLE_MS;
 }
 
 static int answer_from(struct bulletin *bulletin, const char *from, uint64_t now_ms,

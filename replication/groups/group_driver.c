@@ -331,10 +331,14 @@ static void extend_chain(struct group_driver *driver, struct group_lane *lane,
     size_t groups;
     const size_t awaited = count_awaited(driver, lane, &groups);
 
-    if (is_time(driver, group_window_next_ms(window, awaited, groups))) {
-        const bool is_loaded = window->latest.through < lane->head ||
-                               message->head > window->through + GROUP_WINDOW_OVERLAP / 2;
-        message->after = group_window_after(window, message->to->cursor, is_loaded);
+    const bool was_full = window->latest.through < lane->head;
+    const uint64_t next_ms = group_window_next_ms(window, awaited, groups);
+
+    /* A member confirms nothing before it has the end of the log, so the rest follows at once. */
+    if (is_time(driver, was_full && next_ms != UINT64_MAX ? 0 : next_ms)) {
+        const bool has_backlog =
+            was_full || message->head > message->to->cursor + 4 * GROUP_WINDOW_OVERLAP;
+        message->after = group_window_after(window, message->to->cursor, has_backlog);
         /* The names that the last round trip carried are still listed as pending. */
         message->sends_pending = message->sends_pending &&
                                  driver->shared.now_ms - lane->pending_ms > window->round_trip_ms;
@@ -374,6 +378,9 @@ static void drive_member(struct group_driver *driver, struct group_lane *lane,
                                : plan_as_member(message);
     const uint64_t latest = lane->window.latest.number;
 
+    if (is_pipelined(message) && message->head > message->after) {
+        message->share = (message->head - message->after) / GROUP_WINDOW_PAGES + 1;
+    }
     if (group_lane_is_idle(lane)) {
         drive_idle_lane(driver, lane, message, is_urgent);
     } else if (is_urgent) {

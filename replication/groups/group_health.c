@@ -93,7 +93,7 @@ static bool reaches_majority(struct group_watch *watch, const struct group_scene
             watch->exchanges[i].changed_ms = scene->now_ms;
         }
         if (group_peer_acknowledges(scene->group, peer) &&
-            scene->now_ms - later(heard_ms, watch->began_ms) < HEALTH_SILENT_MS &&
+            scene->now_ms - later(heard_ms, watch->began_ms) < HEALTH_CUT_OFF_MS &&
             scene->now_ms - later(watch->exchanges[i].changed_ms, watch->began_ms) <
                 HEALTH_EXCHANGE_MS) {
             reached++;
@@ -227,7 +227,7 @@ static bool is_voter(const struct group_scene *scene, const struct group_sightin
 static bool supports(const struct group_watch *watch, const struct group_scene *scene,
                      const struct group_sighting *other) {
     return is_voter(scene, other) && other->asked_ms >= watch->suspected_ms && !other->is_paused &&
-           scene->now_ms - other->contact.steady_ms >= HEALTH_SILENT_MS &&
+           scene->now_ms - other->contact.steady_ms >= HEALTH_CUT_OFF_MS &&
            (other->opinion->is_missing || watch->suspicion == SUSPICION_FENCED);
 }
 

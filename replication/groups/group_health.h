@@ -12,9 +12,11 @@
 #include <stdint.h>
 
 enum {
-    HEALTH_REFUSED_MS = 1000,
-    HEALTH_SILENT_MS = 2000,
-    HEALTH_UNABLE_MS = 6000, /* covers several rounds of an election with the default timeout */
+    HEALTH_REFUSED_MS = 500,
+    HEALTH_SILENT_MS =
+        1500, /* outlasts a stall of one second, which may begin between two probes */
+    HEALTH_CUT_OFF_MS = 2000, /* a region stops relying on a member that is silent for this long */
+    HEALTH_UNABLE_MS = 6000,  /* covers several rounds of an election with the default timeout */
     HEALTH_UNABLE_MAX_MS = 60 * 1000, /* for a region with a higher timeout */
     /* A member first needs the time to learn that the group was changed or deleted. */
     HEALTH_ABSENT_MS = 2 * LIMIT_GROUP_SILENCE_MS + 1000,

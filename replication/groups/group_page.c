@@ -160,11 +160,40 @@ static enum errc append_key_item(struct writer *writer, Redoubt__WireItem *item)
     return code == OK ? append_item(writer, item) : code;
 }
 
+/* Replaces the first versions of the item by their hashes, as far as they have no label and the
+ * member has them. A secret can have a hundred such versions, which would be most of each page.
+ * Only a group of level 12 trusts restarts. A member below that level asks for the whole item. */
+static void abridge(const struct writer *writer, Redoubt__WireItem *item, uint64_t known,
+                    uint64_t hashes[LIMIT_VERSIONS]) {
+    Redoubt__Secret *secret = item->secret;
+    size_t n = 0;
+
+    if (writer->seal != NULL || !writer->message->group->config->trusts_restarts || known == 0 ||
+        known == UINT64_MAX) {
+        return;
+    }
+    for (; n < secret->n_versions; n++) {
+        const Redoubt__Version *version = secret->versions[n];
+        if (version->n_stages > 0 || !version->has_kind || version->group_stamp > known) {
+            break;
+        }
+        hashes[n] = group_version_hash(version);
+    }
+    if (n > 0) {
+        secret->versions += n;
+        secret->n_versions -= n;
+        item->older_versions = hashes;
+        item->n_older_versions = n;
+        FIELD_SET(item, failure, REDOUBT__VERDICT__VERDICT_NEED_VALUES);
+    }
+}
+
 /* Completes `item` with the secret's state, and with the values whose stamps are above `known`. */
 static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
                                const Redoubt__Secret *secret, uint64_t known) {
     AUTO(replicated_fields_fini) struct replicated_fields fields = {.versions = NULL};
     struct values values;
+    uint64_t hashes[LIMIT_VERSIONS];
     enum errc code = OK;
 
     if (secret->n_versions > LIMIT_VERSIONS || !replicated_fields_init(&fields, secret)) {
@@ -199,6 +228,7 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
         item->secret = &fields.secret;
         item->values = values.ptrs;
         item->n_values = values.n;
+        abridge(writer, item, known, hashes);
     }
     if (code == OK && secret->kms_key_id != NULL && secret->group->key_id == NULL) {
         find_hints(writer, secret->kms_key_id);
@@ -209,6 +239,7 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
     values_fini(&values);
     item->secret = NULL;
     item->values = NULL;
+    item->older_versions = NULL;
     return code;
 }
 
@@ -321,7 +352,10 @@ static bool has_room(const struct writer *writer) {
 }
 
 static bool is_full(const struct writer *writer) {
-    return writer->n_items == LIMIT_GROUP_PAGE_CHANGES || !has_room(writer);
+    const size_t share = writer->message->share;
+
+    return writer->n_items == LIMIT_GROUP_PAGE_CHANGES || !has_room(writer) ||
+           (share > 0 && writer->n_items >= share && writer->out->len >= GROUP_PAGE_FLIGHT_BYTES);
 }
 
 /* Returns the stamp up to which the member is expected to have the secret's values. A candidate

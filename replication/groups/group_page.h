@@ -12,6 +12,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* A TCP connection that is new, or has lost packets, carries about this much in one round trip. */
+enum { GROUP_PAGE_FLIGHT_BYTES = 10 * 1024 };
+
 /* All pointers are borrowed during the call. */
 struct group_message {
     const struct view *view;
@@ -22,8 +25,9 @@ struct group_message {
     const Redoubt__GroupLog *log;
     const Redoubt__GroupPeer *to;
     uint64_t head;
-    uint64_t after;     /* the page begins after this stamp */
-    int64_t now_ms;     /* not later than the view */
+    uint64_t after; /* the page begins after this stamp */
+    size_t share;   /* unless it is 0, a page of GROUP_PAGE_FLIGHT_BYTES ends at so many items */
+    int64_t now_ms; /* not later than the view */
     bool is_to_witness; /* this region is a full member, and seals the message */
     bool has_page;      /* otherwise the message is only a report */
     bool sends_pending; /* a last page also has the names that the member has asked for */

@@ -15,7 +15,7 @@ enum {
     HURRIED_INTERVAL_MS = 100,
     DOWN_INTERVAL_MS = 500,
     OVERDUE_MS = 500, /* after this silence the probes go round the region's nodes */
-    HURRY_MS = HEALTH_SILENT_MS + 500,
+    HURRY_MS = HEALTH_CUT_OFF_MS + 500,
     CALL_MS = 4000, /* a link that is too slow for a probe is also too slow for a page */
     REFUSAL_MS = LIMIT_PEER_CONNECT_MS / 2, /* a later failure to connect may be a timeout */
     CALLS_MAX = LIMIT_PEER_CONNECTIONS,     /* for one region */
@@ -124,9 +124,9 @@ void group_probes_list_silent(const struct group_probes *probes, uint64_t now_ms
     for (size_t i = 0; i < probes->n_regions; i++) {
         const struct probed_region *to = probes->regions[i];
         const bool refuses =
-            to->contact.is_refusing && now_ms - to->contact.last_refused_ms < HEALTH_SILENT_MS;
+            to->contact.is_refusing && now_ms - to->contact.last_refused_ms < HEALTH_CUT_OFF_MS;
 
-        if (to->is_used && !refuses && now_ms - to->contact.answered_ms >= HEALTH_SILENT_MS) {
+        if (to->is_used && !refuses && now_ms - to->contact.answered_ms >= HEALTH_CUT_OFF_MS) {
             memcpy(verdict->silent[verdict->n_silent++], to->region, sizeof(to->region));
         }
     }
@@ -216,20 +216,33 @@ static void probe_send(struct probed_region *to, uint64_t now_ms) {
     }
 }
 
-static bool probe_is_due(const struct probed_region *to, uint64_t now_ms) {
+/* Returns true if the region has just stopped answering, or if a pre-vote waits for it. */
+static bool is_hurried(const struct probed_region *to, uint64_t now_ms) {
     const uint64_t quiet_ms = now_ms - to->heard_ms;
+
+    return quiet_ms < HURRY_MS &&
+           (quiet_ms >= OVERDUE_MS || to->contact.is_refusing || awaits_vote(to, now_ms));
+}
+
+bool group_probes_are_hurried(const struct group_probes *probes, uint64_t now_ms) {
+    for (size_t i = 0; i < probes->n_regions; i++) {
+        if (is_hurried(probes->regions[i], now_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool probe_is_due(const struct probed_region *to, uint64_t now_ms) {
     const uint64_t since_ms = now_ms - to->sent_ms;
 
     if (to->n_calls >= CALLS_MAX || to->n_calls >= ALL_CALLS_MAX / to->probes->n_regions) {
         return false;
     }
-    if (quiet_ms >= HURRY_MS) {
-        return since_ms >= DOWN_INTERVAL_MS;
-    }
-    if (quiet_ms >= OVERDUE_MS || awaits_vote(to, now_ms)) {
+    if (is_hurried(to, now_ms)) {
         return since_ms >= HURRIED_INTERVAL_MS || to->sent_ms < to->suspected_ms;
     }
-    return since_ms >= INTERVAL_MS;
+    return since_ms >= (now_ms - to->heard_ms >= HURRY_MS ? DOWN_INTERVAL_MS : INTERVAL_MS);
 }
 
 void group_probes_send(struct group_probes *probes, uint64_t now_ms) {

@@ -26,6 +26,8 @@ struct group_sighting group_probes_sighting(struct group_probes *probes, uint64_
                                             const char *region, uint64_t now_ms);
 /* Asks the region often for a while, because a suspicion that began at `since_ms` needs votes. */
 void group_probes_hurry(struct group_probes *probes, const char *region, uint64_t since_ms);
+/* Returns true while a failover may be about to begin, so that a late round would delay it. */
+bool group_probes_are_hurried(const struct group_probes *probes, uint64_t now_ms);
 /* Adds the included regions whose probes time out to the verdict. */
 void group_probes_list_silent(const struct group_probes *probes, uint64_t now_ms,
                               struct region_verdict *verdict);

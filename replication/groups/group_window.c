@@ -6,6 +6,7 @@
 enum {
     BURST_GAP_MS = 1,   /* writes that were committed together still share a page */
     SPACING_MIN_MS = 4, /* on a short link, more pages would only cost commits and connections */
+    LOADED_BYTES = 64 * 1024, /* in flight */
     UNKNOWN_ROUND_TRIP_MS = 250,
     OVERDUE_MARGIN_MS = 40,
     OVERDUE_BYTES_PER_MS = 256,
@@ -45,9 +46,15 @@ static uint64_t round_trip_ms(const struct group_window *window) {
     return window->round_trip_ms > 0 ? window->round_trip_ms : UNKNOWN_ROUND_TRIP_MS;
 }
 
-/* Even spacing keeps the window from filling early in a round trip and stalling for the rest. */
+static bool is_loaded(const struct group_window *window) {
+    return window->n > GROUP_WINDOW_BURST && group_window_bytes(window) > LOADED_BYTES;
+}
+
+/* Even spacing keeps the window from filling early in a round trip and stalling for the rest.
+ * Under load half as many pages leave, because each page costs two commits. */
 uint64_t group_window_next_ms(const struct group_window *window, size_t awaited, size_t groups) {
-    const uint64_t spacing_ms = round_trip_ms(window) * groups / GROUP_WINDOW_PAGES;
+    const uint64_t spacing_ms =
+        round_trip_ms(window) * groups * (is_loaded(window) ? 2 : 1) / GROUP_WINDOW_PAGES;
     const bool is_full = awaited >= GROUP_WINDOW_PAGES + GROUP_WINDOW_BURST;
 
     if (awaited < GROUP_WINDOW_BURST) {
@@ -61,9 +68,9 @@ uint64_t group_window_next_ms(const struct group_window *window, size_t awaited,
     return window->latest.sent_ms + (spacing_ms > SPACING_MIN_MS ? spacing_ms : SPACING_MIN_MS);
 }
 
-uint64_t group_window_after(const struct group_window *window, uint64_t cursor, bool is_loaded) {
+uint64_t group_window_after(const struct group_window *window, uint64_t cursor, bool has_backlog) {
     const uint64_t overlap =
-        !is_loaded && window->latest.bytes <= GROUP_WINDOW_SMALL_BYTES ? GROUP_WINDOW_OVERLAP : 0;
+        !has_backlog && window->latest.bytes <= GROUP_WINDOW_SMALL_BYTES ? GROUP_WINDOW_OVERLAP : 0;
     const bool is_chained = window->through > cursor + overlap;
 
     return is_chained ? window->through - overlap : cursor;
@@ -88,8 +95,10 @@ uint64_t group_window_overdue_ms(const struct group_window *window) {
     if (oldest == NULL) {
         return UINT64_MAX;
     }
-    const uint64_t wait_ms =
-        round_trip_ms(window) * 3 / 2 + OVERDUE_MARGIN_MS + oldest->bytes / OVERDUE_BYTES_PER_MS;
+    /* A repeat has all changes that are in flight. Under load it would take several round trips on
+     * its one connection, so TCP gets the time to repeat the lost packet instead. */
+    const uint64_t wait_ms = round_trip_ms(window) * (is_loaded(window) ? 9 : 3) / 2 +
+                             OVERDUE_MARGIN_MS + oldest->bytes / OVERDUE_BYTES_PER_MS;
 
     return (window->repeats > 0 ? window->repeated_ms : oldest->sent_ms) + (wait_ms << doublings);
 }

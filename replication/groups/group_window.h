@@ -71,8 +71,8 @@ bool group_window_has_room(const struct group_window *window);
  * have some. */
 uint64_t group_window_next_ms(const struct group_window *window, size_t awaited, size_t groups);
 /* Returns the stamp after which the next page begins. `cursor` is the member's recorded cursor.
- * With `is_loaded`, so many changes wait that the page has no overlap. */
-uint64_t group_window_after(const struct group_window *window, uint64_t cursor, bool is_loaded);
+ * With `has_backlog`, so many changes wait that the page has no overlap. */
+uint64_t group_window_after(const struct group_window *window, uint64_t cursor, bool has_backlog);
 /* Stops waiting for the messages in flight. The next page begins at the member's recorded cursor.
  */
 void group_window_give_up(struct group_window *window);

@@ -67,6 +67,9 @@
 #ifndef EARLY_PAGE
 #define EARLY_PAGE 0 /* with 1, the delayed message is a page from before the first command or restore */
 #endif
+#ifndef PIPELINES
+#define PIPELINES 0 /* with 1, the delayed page has only the last stamp, as if the page before it were still in flight */
+#endif
 #ifndef OLD_RESPONSE
 #define OLD_RESPONSE 0 /* with 1, the delayed message is a response from the lost era, before the first command */
 #endif
@@ -135,6 +138,9 @@ typedef Member {
     byte cursor;
     byte complete;
     byte floor;
+#if PIPELINES
+    byte horizon;
+#endif
     byte pending; /* a bit for each name */
     byte suspect;
     byte pulled; /* a bit for each member */
@@ -330,6 +336,9 @@ inline group_reset_cursors(r) {
 #endif
     R(r).pulled = 0;
     R(r).voters = 0;
+#if PIPELINES
+    R(r).horizon = 0;
+#endif
 #if HAS_HEIRS
     R(r).heir = 0;
 #endif
@@ -719,6 +728,7 @@ inline group_message_write(a, b, response) {
     if
     :: m.has_page ->
         m.after = (IS_PRIMARY(a) -> R(b).cursor : R(b).received[a]);
+        m.after = (PIPELINES && step == REQUEST_DELAYED && IS_PRIMARY(a) && R(a).complete > m.after -> R(a).complete - 1 : m.after);
         m.is_last = 1;
         m.through = R(a).complete;
         EACH_NAME { m.through = (R(a).stamp[n] > m.through -> R(a).stamp[n] : m.through) }
@@ -1019,6 +1029,10 @@ inline group_apply_page() {
         :: else
         fi
     :: else ->
+#if PIPELINES && !defined(PLANT_OUTDATED_PAGE_COMPLETES)
+        R(me).horizon = (!m.is_last && m.whole > R(me).horizon -> m.whole : R(me).horizon);
+        m.is_last = m.is_last && m.through >= R(me).horizon;
+#endif
         R(me).cursor = (m.through > R(me).cursor -> m.through : R(me).cursor);
         R(me).complete = (m.is_last && m.whole > R(me).complete -> m.whole : R(me).complete);
 #if REBUILDS

@@ -1,5 +1,6 @@
 #include "storage/groups/group_quorum.h"
 
+#include "base/bytes.h"
 #include "storage/engine/key.h"
 
 #include <string.h>
@@ -73,6 +74,13 @@ int group_ballot_compare(const Redoubt__GroupBallot *a, const Redoubt__GroupBall
 
 uint64_t group_name_hash(const char *name) {
     return key_hash(0, name, strlen(name));
+}
+
+uint64_t group_version_hash(const Redoubt__Version *version) {
+    uint8_t stamp[sizeof(uint64_t)];
+
+    put_le64(stamp, version->group_stamp);
+    return key_hash(group_name_hash(version->id), stamp, sizeof(stamp));
 }
 
 static bool lists_any(const uint64_t *hashes, size_t n, const Redoubt__GroupTicket *ticket) {

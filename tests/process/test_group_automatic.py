@@ -17,7 +17,7 @@ from timing import late, within
 
 NAME = "app/db"
 AUTOMATIC = 'redoubt_failover_group_takeovers_total{cause="automatic"}'
-# A primary that cannot serve is replaced after 6 seconds, and a silent one after 2.
+# A primary that cannot serve is replaced after 6 seconds, and a silent one after 1.5.
 PAST_UNABLE, PAST_SILENT = 9, 4
 COUNTER = itertools.count()
 

@@ -10,7 +10,7 @@ foreach(what groups recovery identities members witness)
 endforeach()
 foreach(what switchover failovers pages snapshot majority restart three_commands rewinds failing_items late_messages restore restore_decline restore_failover
         restore_pages elections snapshot_failover majority_pages majority_restore majority_switchover majority_failing majority_reads
-        majority_late_pages majority_elections power_cut rollback heir rebuild identities witness witness_restart witness_lies)
+        majority_late_pages majority_pipeline majority_elections power_cut rollback heir rebuild identities witness witness_restart witness_lies)
   suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full COST 30 PACKAGES spin)
 endforeach()
 foreach(what identities_deltas members_promotion members_replacement)

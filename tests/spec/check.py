@@ -54,6 +54,7 @@ CONFIGURATIONS = {
     "groups_majority_failing": dict(MAJORITY=1, FAILOVERS=2, NAMES=2, WRITES=2, FAILURES=1),
     "groups_majority_reads": dict(MAJORITY=1, FAILOVERS=3, WRITES=2, READS=1),
     "groups_majority_late_pages": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2, DELAYS=1, EARLY_PAGE=1),
+    "groups_majority_pipeline": dict(MAJORITY=1, FAILOVERS=1, NAMES=2, WRITES=3, DELAYS=1, EARLY_PAGE=1, PIPELINES=1),
     "groups_majority_elections": dict(MAJORITY=1, FAILOVERS=1, ELECTIONS=1, RESTORES=1, WRITES=1),
     "groups_power_cut": dict(TRUSTED, RESTARTS=3, FAILOVERS=1, WRITES=2, REACHABLE=2),
     "groups_rollback": dict(TRUSTED, RESTORES=1, WRITES=1),
@@ -132,6 +133,7 @@ GROUPS_PLANTED = {
     "STAMPS_AS_BALLOTS": "groups_majority_reads",
     "READ_WITHOUT_STAMP": "groups_majority_reads",
     "INHERITED_STATE_CONFIRMED": "groups_majority_reads",
+    "OUTDATED_PAGE_COMPLETES": "groups_majority_pipeline",
     "OLD_PAGE_ENDS_RECOVERY": "groups_majority_late_pages",
 }
 RECOVERY_PLANTED = {

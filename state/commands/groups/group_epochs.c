@@ -22,6 +22,8 @@ void group_reset_cursors(struct group_work *work) {
         group_is_sought_by(work->group, work->context->region) ? group_whole(log) : log->complete;
 
     text_set(&work->log->heir, NULL);
+    work->log->has_horizon = false;
+    work->log->horizon = 0;
     identities_drop_transfer(work);
     for (size_t i = 0; i < log->n_peers; i++) {
         FIELD_SET(log->peers[i], received, start);

@@ -276,6 +276,20 @@ static bool leaves_gap(const Redoubt__GroupPeer *peer, const Redoubt__GroupPage 
            compare_names(page->suspects_after, peer->suspects_received) > 0;
 }
 
+/* Returns true if this region has every change up to the end of the page. A partial page omits the
+ * secrets that had changed again when it was written. A last page that was written earlier, and
+ * arrives later, does not bring them either. */
+static bool completes_copy(const struct group_work *work, const Redoubt__GroupReceive *receive,
+                           bool is_from_primary) {
+    const uint64_t head = receive->report->self->complete;
+
+    if (!receive->page->is_last && is_from_primary && head > work->log->horizon &&
+        work->context->level >= LEVEL_OF_ABRIDGED_ITEMS) {
+        FIELD_SET(work->log, horizon, head);
+    }
+    return receive->page->is_last && receive->page->through >= work->log->horizon;
+}
+
 /* Returns true if the page was applied. */
 static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
                              const Redoubt__GroupReceive *receive) {
@@ -299,7 +313,7 @@ static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
     if (compare_names(page->suspects_through, peer->suspects_received) > 0) {
         text_set(&peer->suspects_received, page->suspects_through);
     }
-    if (!page->is_last) {
+    if (!completes_copy(work, receive, is_from_primary)) {
         return true;
     }
     if (page->complete >= log->complete) {

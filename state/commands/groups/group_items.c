@@ -250,18 +250,12 @@ static void store_values(const struct arrival *arrival, const Redoubt__Secret *b
     }
 }
 
-static Redoubt__Verdict group_upsert(const struct arrival *arrival) {
+static Redoubt__Verdict store_secret(const struct arrival *arrival) {
     const struct group_work *work = arrival->work;
     const Redoubt__Secret *local = arrival->local;
     const Redoubt__Secret *base = NULL;
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
 
-    if (!group_upsert_is_valid(arrival->item)) {
-        return REDOUBT__VERDICT__VERDICT_REFUSED;
-    }
-    if (is_foreign(arrival)) {
-        return REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
-    }
     if (lacks_values(arrival)) {
         return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
     }
@@ -284,6 +278,57 @@ static Redoubt__Verdict group_upsert(const struct arrival *arrival) {
     group_follow_links(work->txn, work->context, work->group, secret,
                        base != NULL ? base->group : NULL);
     return REDOUBT__VERDICT__VERDICT_APPLIED;
+}
+
+/* Stores an item together with the versions that it names in `older_versions`. If this region lacks
+ * one of them, the name becomes pending, and the primary sends the whole item. */
+static Redoubt__Verdict store_abridged(const struct arrival *arrival) {
+    const Redoubt__Secret *local = arrival->local;
+    Redoubt__InboundItem item = *arrival->item;
+    Redoubt__Secret secret = *item.secret;
+    Redoubt__Version older[LIMIT_VERSIONS], *versions[LIMIT_VERSIONS];
+    struct arrival whole = *arrival;
+    size_t n = 0;
+
+    if (local == NULL || local->group == NULL ||
+        item.n_older_versions + secret.n_versions > LIMIT_VERSIONS) {
+        return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
+    }
+    for (size_t i = 0; i < local->n_versions && n < item.n_older_versions; i++) {
+        const Redoubt__Version *mine = local->versions[i];
+        if (group_version_hash(mine) == item.older_versions[n] && mine->has_kind &&
+            version_find(&secret, mine->id) == NULL) {
+            redoubt__version__init(&older[n]);
+            older[n].id = mine->id;
+            FIELD_SET(&older[n], created_ms, mine->created_ms);
+            FIELD_SET(&older[n], kind, mine->kind);
+            older[n].has_group_stamp = mine->has_group_stamp;
+            older[n].group_stamp = mine->group_stamp;
+            versions[n] = &older[n];
+            n++;
+        }
+    }
+    if (n < item.n_older_versions) {
+        return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
+    }
+    for (size_t i = 0; i < secret.n_versions; i++) {
+        versions[n + i] = secret.versions[i];
+    }
+    secret.versions = versions;
+    secret.n_versions += n;
+    item.secret = &secret;
+    whole.item = &item;
+    return store_secret(&whole);
+}
+
+static Redoubt__Verdict group_upsert(const struct arrival *arrival) {
+    if (!group_upsert_is_valid(arrival->item)) {
+        return REDOUBT__VERDICT__VERDICT_REFUSED;
+    }
+    if (is_foreign(arrival)) {
+        return REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
+    }
+    return arrival->item->n_older_versions > 0 ? store_abridged(arrival) : store_secret(arrival);
 }
 
 static Redoubt__Verdict group_remove(const struct arrival *arrival) {

@@ -358,7 +358,7 @@ static void test_a_paused_link_carries_no_vote(void **state) {
 static void test_a_primary_whose_probes_are_lost_is_replaced(void **state) {
     begin(3);
     t.members[A].is_cut[B] = t.members[A].is_cut[C] = true;
-    expect(B, SUSPICION_UNABLE, HEALTH_SILENT_MS + HEALTH_UNABLE_MS);
+    expect(B, SUSPICION_UNABLE, HEALTH_CUT_OFF_MS + HEALTH_UNABLE_MS);
 }
 
 static void test_a_primary_whose_pages_are_lost_is_replaced_unless_paused(void **state) {

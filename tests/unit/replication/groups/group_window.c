@@ -130,6 +130,16 @@ static void repeats_slow_down_and_try_other_nodes(void **state) {
     assert_int_equal(group_window_repeat(window, group_window_overdue_ms(window)), address + 1);
 }
 
+static void under_load_tcp_has_the_time_to_repeat_a_lost_packet(void **state) {
+    struct group_window *window = *state;
+
+    for (uint64_t page = 1; page <= GROUP_WINDOW_PAGES / 2; page++) {
+        (void)group_window_add(window, START_MS, 100 + 20 * page, GROUP_WINDOW_SMALL_BYTES);
+    }
+    assert_in_range(group_window_overdue_ms(window) - START_MS, 4 * ROUND_TRIP_MS,
+                    6 * ROUND_TRIP_MS);
+}
+
 static void a_failure_gives_up_the_later_messages(void **state) {
     struct group_window *window = *state;
     const uint64_t first = add(window, 200), second = add(window, 300);
@@ -258,6 +268,7 @@ int main(void) {
         TEST(a_promise_or_a_new_life_outranks_a_cursor),
         TEST(a_report_to_a_later_message_is_always_recorded),
         TEST(repeats_slow_down_and_try_other_nodes),
+        TEST(under_load_tcp_has_the_time_to_repeat_a_lost_packet),
         TEST(a_failure_gives_up_the_later_messages),
         TEST(calls_and_bytes_are_bounded),
         TEST(a_write_under_load_waits_little_more_than_a_round_trip),
