@@ -72,6 +72,8 @@ enum {
     LEVEL_OF_NOTIFICATION_SETTINGS = 12,
     /* A promotion need not pause the rotation of the primary, and a caller can override a pause. */
     LEVEL_OF_PLAIN_PROMOTIONS = 12,
+    /* An administrator can bring the next attempt of a failing rotation forward. */
+    LEVEL_OF_ROTATION_RETRIES = 12,
     /* The id of a recorded use can also be the directory name of a role. */
     LEVEL_OF_ROLE_USES = 12,
     /* The members of a failover group share each secret's LastAccessedDate. */

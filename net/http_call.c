@@ -7,6 +7,7 @@
 
 #include <arpa/inet.h>
 #include <limits.h>
+#include <openssl/x509_vfy.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -293,9 +294,32 @@ static void take_asked(CURL *easy, const char *name, char out[HTTP_ASKED]) {
     }
 }
 
+/* OpenSSL checks the chain, and libcurl checks the name afterwards. If no error of the chain is
+ * recorded, the name was therefore wrong. */
+static const char *distrust_of(CURL *easy) {
+    long result = X509_V_OK;
+
+    (void)curl_easy_getinfo(easy, CURLINFO_PROXY_SSL_VERIFYRESULT, &result);
+    if (result <= X509_V_ERR_UNSPECIFIED) {
+        (void)curl_easy_getinfo(easy, CURLINFO_SSL_VERIFYRESULT, &result);
+    }
+    switch (result) {
+    case X509_V_OK:
+    case X509_V_ERR_UNSPECIFIED:
+    case X509_V_ERR_HOSTNAME_MISMATCH:
+    case X509_V_ERR_IP_ADDRESS_MISMATCH:
+        return "the server's certificate is for another name than the one in the URL";
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+        return "the server's certificate has expired or is not valid yet";
+    default:
+        return "the server's certificate is not from a trusted CA";
+    }
+}
+
 /* Returns a fixed sentence for the error. libcurl's detailed message is not used, because it may
  * quote the server. */
-static const char *sentence_of(CURLcode code) {
+static const char *sentence_of(CURL *easy, CURLcode code) {
     static const struct {
         CURLcode code;
         const char *sentence;
@@ -308,8 +332,6 @@ static const char *sentence_of(CURLcode code) {
         {CURLE_UNSUPPORTED_PROTOCOL, "the response is not HTTP"},
         {CURLE_WEIRD_SERVER_REPLY, "the response is not HTTP"},
         {CURLE_WRITE_ERROR, "the response is too long"},
-        {CURLE_PEER_FAILED_VERIFICATION,
-         "the server's certificate is not from a trusted CA, or is for another name"},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -317,7 +339,7 @@ static const char *sentence_of(CURLcode code) {
             return rows[i].sentence;
         }
     }
-    return curl_easy_strerror(code);
+    return code == CURLE_PEER_FAILED_VERIFICATION ? distrust_of(easy) : curl_easy_strerror(code);
 }
 
 static enum errc perform(CURL *easy, const struct calling *calling, struct err *err) {
@@ -347,10 +369,11 @@ static enum errc perform(CURL *easy, const struct calling *calling, struct err *
             "the server's address is in a network that [rotation] private_networks does not list");
     }
     if (code != CURLE_PROXY && calling->proxy != NULL) {
-        return err_set(err, ERR_UNAVAILABLE, "%s (through the proxy %s)", sentence_of(code),
+        return err_set(err, ERR_UNAVAILABLE, "%s (through the proxy %s)", sentence_of(easy, code),
                        calling->proxy->name);
     }
-    return err_set(err, ERR_UNAVAILABLE, "%s", code == CURLE_PROXY ? error : sentence_of(code));
+    return err_set(err, ERR_UNAVAILABLE, "%s",
+                   code == CURLE_PROXY ? error : sentence_of(easy, code));
 }
 
 enum errc http_call(const struct http_call *call, struct http_answer *ret, struct err *err) {

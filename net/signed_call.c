@@ -34,6 +34,7 @@ enum errc signed_call(const struct signed_call *call, const struct sigv4_signer 
     }
     const char *const optional[] = {is_form ? NULL : target,
                                     lines.token[0] != '\0' ? lines.token : NULL,
+                                    call->wants_json ? "Accept: application/json" : NULL,
                                     call->needs_current ? MEMBER_HEADER ": current" : NULL,
                                     call->wants_position ? MEMBER_POSITION_HEADER ": ?" : NULL};
     const char *headers[3 + ARRAY_LEN(optional) + 1] = {

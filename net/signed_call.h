@@ -18,6 +18,7 @@ struct signed_call {
     const atomic_bool *is_cancelled;      /* may be NULL */
     struct http_connections *connections; /* may be NULL */
     bool is_direct;                       /* no proxy is used */
+    bool wants_json;                      /* asks for JSON in place of the Query protocol's XML */
     bool is_long_poll;                    /* see struct http_call */
     bool needs_current, wants_position;   /* these add the headers of net/member_headers.h */
 };

@@ -34,6 +34,7 @@ static const struct command_family families[] = {
     {"agent", USE, NULL},
     {"login", USE, NULL},
     {"logout", USE, NULL},
+    {"whoami", USE, NULL},
     {"machine", USE, "Enrol machines, so that they need no permanent key"},
     {"status", OPERATE, NULL},
     {"console", OPERATE, NULL},
@@ -206,6 +207,32 @@ static const struct command_family *find_family(const char *word) {
     return family;
 }
 
+/* People try these words, which resemble another command more than the one that they mean. */
+static const struct {
+    const char *family, *word, *meant;
+} synonyms[] = {
+    {"", "rotate", "rotation run"},
+    {"", "get", "secret get"},
+    {"", "read", "secret get"},
+    {"", "put", "secret put"},
+    {"", "set", "secret put"},
+    {"", "write", "secret put"},
+    {"", "create", "secret put"},
+    {"", "list", "secret list"},
+    {"", "ls", "secret list"},
+    {"", "show", "secret show"},
+    {"", "history", "secret history"},
+    {"", "delete", "secret delete"},
+    {"", "drill", "failover-group test"},
+    {"secret", "rotate", "rotation run"},
+    {"secret", "create", "secret put"},
+    {"secret", "set", "secret put"},
+    {"secret", "describe", "secret show"},
+    {"secret", "versions", "secret history"},
+    {"rotation", "on", "rotation enable"},
+    {"rotation", "off", "rotation disable"},
+};
+
 /* Returns the command that the mistyped `word` most resembles, or NULL. If `family` is not NULL,
  * only that family's commands are considered. Otherwise `word` is compared with both words of every
  * command name, so that "promote" yields "region promote". */
@@ -213,6 +240,12 @@ static const char *suggest(const struct command_family *family, const char *word
     struct suggestion suggestion = {.word = word};
     const char *best = NULL;
 
+    for (size_t i = 0; i < ARRAY_LEN(synonyms); i++) {
+        if (strcmp(synonyms[i].family, family != NULL ? family->word : "") == 0 &&
+            strcmp(synonyms[i].word, word) == 0) {
+            return synonyms[i].meant;
+        }
+    }
     for (const struct command_family *at = NULL;
          family == NULL && (at = family_next(at)) != NULL;) {
         best = suggestion_consider(&suggestion, at->word) ? at->word : best;

@@ -64,7 +64,7 @@ static struct offer operands_offer(const struct command *command) {
 static const struct arg *option_next(const struct command *command, const struct arg *after) {
     const struct arg *arg = after != NULL ? after + 1 : args_of(command);
 
-    while (arg->name != NULL && (arg->is_operand || arg->is_hidden)) {
+    while (arg->name != NULL && (arg->is_operand || !arg_is_listed(command, arg))) {
         arg++;
     }
     return arg->name != NULL ? arg : NULL;

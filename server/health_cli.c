@@ -4,8 +4,8 @@
 #include "base/print.h"
 #include "base/world.h"
 #include "net/http_call.h"
-#include "server/cli/server_place.h"
 #include "server/command/command.h"
+#include "server/command/server_place.h"
 #include "server/dev/dev_client.h"
 
 #include <errno.h>

@@ -109,7 +109,7 @@ static void put_command(struct buf *out, const struct command *command) {
     roff_subheading(out, text);
     roff_paragraphs(out, page.failed ? "" : (const char *)page.data);
     for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
-        if (!arg->is_hidden) {
+        if (arg_is_listed(command, arg)) {
             (void)snprintf(tag, sizeof(tag), "`%s`", help_arg_form(arg, form));
             roff_item(out, tag, help_arg_text(arg, text));
         }
@@ -204,10 +204,12 @@ static void put_markdown_command(struct buf *out, const struct command *command)
 static void put_markdown(struct buf *out) {
     char form[HELP_TEXT], text[HELP_TEXT];
 
-    buf_printf(out,
-               "# Commands\n\n`redoubt manual --markdown` prints this page.\n\n%s\n"
-               "Commands that ask a running server take one of these options:\n\n",
-               conventions);
+    buf_printf(
+        out,
+        "# Commands\n\n`redoubt manual --markdown` prints this page.\n\n%s\n"
+        "Commands that ask a running server take `--config` or `--endpoint`. The other options of "
+        "this list go with `--endpoint`, unless the command gives the name another meaning.\n\n",
+        conventions);
     for (const struct arg *arg = ARGS(OPT_SERVER); arg->name != NULL; arg++) {
         buf_printf(out, "* `%s`: %s\n", help_arg_form(arg, form), help_arg_text(arg, text));
     }

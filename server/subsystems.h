@@ -8,7 +8,7 @@
 #include "cluster/root_key/root_key_manager.h"
 #include "crypto/root_key/root_source.h"
 #include "server/certificates.h"
-#include "server/cli/server_place.h"
+#include "server/command/server_place.h"
 #include "server/config/audit_paths.h"
 #include "server/config/config.h"
 #include "server/disk_reserve.h"

@@ -4,6 +4,7 @@
 #include "api/service_event.h"
 #include "api/status/rotation_read.h"
 #include "base/mailbox.h"
+#include "model/levels.h"
 #include "model/secret_id.h"
 #include "rotation/managed.h"
 #include "state/commands/rotation.h"
@@ -14,7 +15,7 @@
 #include <string.h>
 
 #define IN(X)     IN_SECRET(X, F_NONE) IN_ACCOUNT(X) IN_AFTER(X) IN_HOW(X, F_NONE)
-#define RUN_IN(X) IN_SECRET(X, F_REQ) IN_ACCOUNT(X)
+#define RUN_IN(X) IN_SECRET(X, F_REQ) IN_ACCOUNT(X) IN_HOW(X, F_NONE)
 OP_IN(IN)
 OP_IN_SUBSET(run, RUN_IN)
 
@@ -76,9 +77,11 @@ static enum errc reply_started(struct task *task) {
         rotation_event_end(result->ended_rotation, &ended);
         service_event_rotation(&task->record.events, task->service, &ended);
     }
-    event.news = ROTATION_NEWS_STARTED;
-    event.token = result->version_id;
-    service_event_rotation(&task->record.events, task->service, &event);
+    if (!admin_how_has(in->how, "retry")) {
+        event.news = ROTATION_NEWS_STARTED;
+        event.token = result->version_id;
+        service_event_rotation(&task->record.events, task->service, &event);
+    }
     return OK;
 }
 
@@ -98,6 +101,7 @@ static enum errc propose(struct task *task, const Redoubt__Secret *secret) {
     set.ref = &ref;
     set.token = token;
     set.has_immediately = set.immediately = set.has_now_ms = true;
+    set.has_retries = set.retries = admin_how_has(in->how, "retry");
     set.now_ms = task->context->now_ms;
     set.quotas = &quotas;
     return task_propose(task, COMMAND_ROTATION_SET, &set.base, reply_started);
@@ -117,14 +121,29 @@ static enum errc check_primary(struct task *task, const char *account, const cha
     return code;
 }
 
+static enum errc check_retry(struct task *task) {
+    const struct in *in = task->in;
+    unsigned level = 0;
+    enum errc code = admin_check_how(task, in->how, "retry");
+
+    code = code == OK ? view_level(task->view, &level) : code;
+    return code == OK && admin_how_has(in->how, "retry") && level < LEVEL_OF_ROTATION_RETRIES
+               ? err_set(
+                     task->err, ERR_INVALID_REQUEST,
+                     "A retry needs level %d. Finish the upgrade with: redoubt node raise-level",
+                     LEVEL_OF_ROTATION_RETRIES)
+               : code;
+}
+
 /* Like RotateSecret, this first checks that the rotation function can still be called. After that
  * probe, run_rotation starts over, because the secret may have changed meanwhile. */
 static enum errc run_rotation(struct task *task) {
     struct in *in = task->in;
     Redoubt__Secret *secret = NULL;
     char mapped[FUNCTION_ARN_ROOM];
-    enum errc code = admin_find_secret(task, in->secret, &in->account, &secret);
+    enum errc code = check_retry(task);
 
+    code = code == OK ? admin_find_secret(task, in->secret, &in->account, &secret) : code;
     code = code == OK ? check_primary(task, in->account, secret->name) : code;
     if (code != OK) {
         return code;
@@ -162,7 +181,8 @@ static enum errc run_rotation(struct task *task) {
 
 const struct op op_admin_run_rotation = {
     ADMIN_OP(WRITE, "RunRotation", "POST /v1/rotation/run", FOR_ADMINISTRATORS),
-    .summary = "Rotate a secret now",
+    .summary =
+        "Rotate a secret now. If `how` is `retry`, make the next attempt of a failing rotation now",
     .in = &run_shape,
     .out = &out_shape,
     .effects = EFFECTS(ON_NAMED("RotateSecret", "secret")),

@@ -381,7 +381,9 @@ static void judge_group(struct judge *judge) {
         REPORT(judge, PROBLEM_REQUESTS_FAILING,
                "%" PRIu64 " of %" PRIu64 " requests failed with a 5xx status in the last minute.",
                unserved, requests);
-        ADVISE(judge, "The label \"reason\" of redoubt_requests_unserved_total names the cause.");
+        ADVISE(judge,
+               "Repair the other problems first. If there are none, search the logs of the "
+               "region's nodes for request.unavailable and request.failed, which give the causes.");
     }
     if (region->n_nodes > 0 && level > region->level) {
         REPORT(judge, PROBLEM_LEVEL_BEHIND,

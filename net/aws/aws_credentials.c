@@ -38,7 +38,7 @@ struct aws_credentials *aws_credentials_new(const struct credential_options *opt
     const char **const texts[] = {&own->choice.name, &own->choice.credentials,
                                   &own->role,        &own->role_endpoint,
                                   &own->endpoint,    &own->region,
-                                  &own->ca};
+                                  &own->ca,          &own->source_name};
 
     *own = *options;
     credentials->follows_changes = follows_changes;

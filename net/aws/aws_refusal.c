@@ -4,8 +4,8 @@
 #include <string.h>
 
 /* Extracts "Name" from a __type such as "com.amazon.coral.availability#Name:...". */
-static void write_name(const json_t *body, char out[AWS_REFUSAL_NAME]) {
-    const char *type = json_string_value(json_object_get(body, "__type"));
+static void write_name(const json_t *member, char out[AWS_REFUSAL_NAME]) {
+    const char *type = json_string_value(member);
     const char *name = type != NULL && strchr(type, '#') != NULL ? strchr(type, '#') + 1 : type;
 
     (void)snprintf(out, AWS_REFUSAL_NAME, "%.*s", name != NULL ? (int)strcspn(name, ":") : 0,
@@ -43,13 +43,15 @@ static enum errc code_of(const char *name, long status) {
                            : ERR_INVALID_REQUEST;
 }
 
-struct aws_refusal aws_refusal_read(long status, const json_t *body) {
+struct aws_refusal aws_refusal_read(long status, const json_t *response) {
+    const json_t *nested = json_object_get(response, "Error"); /* in the Query protocol */
+    const json_t *body = json_is_object(nested) ? nested : response;
     struct aws_refusal refusal = {.message = json_string_value(json_object_get(body, "Message"))};
 
     if (refusal.message == NULL) {
         refusal.message = json_string_value(json_object_get(body, "message"));
     }
-    write_name(body, refusal.name);
+    write_name(json_object_get(body, body == nested ? "Code" : "__type"), refusal.name);
     refusal.code = code_of(refusal.name, status);
     return refusal;
 }

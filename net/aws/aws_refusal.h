@@ -16,6 +16,6 @@ struct aws_refusal {
 };
 
 /* `body` may be NULL. */
-struct aws_refusal aws_refusal_read(long status, const json_t *body);
+struct aws_refusal aws_refusal_read(long status, const json_t *response);
 
 #endif

@@ -228,9 +228,14 @@ enum errc credential_fetch(const struct credential_options *options,
                            const atomic_bool *is_cancelled, struct aws_key *ret,
                            bool *ret_is_stored, struct err *err) {
     struct fetching fetching = {.options = options, .sts = {.is_cancelled = is_cancelled}};
-    enum errc code = plan(&fetching, err);
 
     *ret = (struct aws_key){.id = ""};
+    *ret_is_stored = false;
+    if (options->source != NULL) {
+        return options->source(options->source_name, ret, err);
+    }
+    enum errc code = plan(&fetching, err);
+
     *ret_is_stored = fetching.chain.command == NULL && fetching.chain.machine_folder == NULL &&
                      !fetching.chain.is_container && !uses_sts(&fetching);
     code = code == OK ? fetch_source(&fetching, ret, err) : code;

@@ -20,6 +20,9 @@ struct credential_options {
     /* `endpoint` is one of several, and the caller tries the next after ERR_UNAVAILABLE. It then
      * also replaces an endpoint that AWS's settings name for all services. */
     bool is_failover;
+    /* If set, this function replaces AWS's sources, and gets `source_name` as its argument. */
+    enum errc (*source)(const char *name, struct aws_key *ret, struct err *err);
+    const char *source_name;
     bool was_refused;    /* a server has refused the last key, so a cached login is refreshed */
     bool is_for_redoubt; /* an enrolled machine's identity may be used */
     unsigned timeout_ms; /* for each request; 0 selects the default */

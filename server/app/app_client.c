@@ -11,6 +11,7 @@
 #include "server/app/app_settings.h"
 #include "server/app/secret_order.h"
 #include "server/command/members.h"
+#include "server/command/node_key.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,6 +57,15 @@ static void copy_region(char out[REGION], const char *region) {
     (void)snprintf(out, REGION, "%s", region);
 }
 
+static enum errc get_node_key(const char *path, struct aws_key *ret, struct err *err) {
+    struct config *config = NULL;
+    enum errc code = config_load(path, &config, err);
+
+    code = code == OK ? node_key_get(config, ret, err) : code;
+    config_free(config);
+    return code;
+}
+
 enum errc app_client_new(const struct app_options *options, struct app_client **ret,
                          struct err *err) {
     struct app_client *client = calloc(1, sizeof(*client));
@@ -67,10 +77,13 @@ enum errc app_client_new(const struct app_options *options, struct app_client **
     json_guard_setup();
     code = app_settings_find(options, &client->settings, err);
     if (code == OK) {
-        const struct credential_options wanted = {.choice = {.name = options->profile},
-                                                  .ca = client->settings.ca,
-                                                  .is_failover = true,
-                                                  .is_for_redoubt = true};
+        const struct credential_options wanted = {
+            .choice = {.name = options->profile},
+            .ca = client->settings.ca,
+            .source = client->settings.config != NULL ? get_node_key : NULL,
+            .source_name = client->settings.config,
+            .is_failover = true,
+            .is_for_redoubt = true};
         client->policy = (struct endpoints_policy){.total_ms = options->timeout_ms,
                                                    .is_cancelled = options->is_cancelled};
         client->connections = http_connections_new();
@@ -130,7 +143,8 @@ static struct http_call prepare_call(const struct app_client *client,
                               .ca = unless_empty(client->settings.ca),
                               .timeout_ms = attempt->timeout_ms,
                               .is_cancelled = is_cancelled,
-                              .connections = client->connections};
+                              .connections = client->connections,
+                              .is_direct = client->settings.config != NULL};
 }
 
 /* A probe finds a sealed or leaderless node at once, while a request would wait there for seconds.
@@ -260,7 +274,9 @@ struct sending {
 };
 
 static bool reads_value(const struct calling *calling) {
-    return strcmp(calling->request->target, "secretsmanager.GetSecretValue") == 0;
+    const char *target = calling->request->target;
+
+    return target != NULL && strcmp(target, "secretsmanager.GetSecretValue") == 0;
 }
 
 static enum errc take_response(struct calling *calling, const struct sending *sending,
@@ -343,17 +359,20 @@ static enum errc post(struct calling *calling, const struct sending *sending,
     const bool is_once = request->kind == APP_WRITE_ONCE;
     const struct sigv4_signer signer = aws_key_signer(key);
     char *body = write_body(request->body, calling->region, sending->region);
+    const char *text = request->form != NULL ? request->form : body;
     const struct signed_call call = {
         .endpoint = sending->endpoint->url,
         .target = request->target,
         .service = request->service != NULL ? request->service : "secretsmanager",
         .region = sending->region,
-        .body = body,
-        .len = body != NULL ? strlen(body) : 0,
+        .body = text,
+        .len = text != NULL ? strlen(text) : 0,
         .ca = sending->how.ca,
         .timeout_ms = is_once ? ONCE_MS : sending->how.timeout_ms + request->wait_ms,
         .is_cancelled = calling->is_cancelled,
         .connections = sending->how.connections,
+        .is_direct = sending->how.is_direct,
+        .wants_json = request->form != NULL,
         .is_long_poll = request->wait_ms > 0,
         .needs_current = sending->round < calling->n_strict_rounds && !sending->is_fallback,
         .wants_position = reads_value(calling)};

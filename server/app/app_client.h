@@ -26,6 +26,9 @@ struct app_options {
      * endpoint of AWS's settings, and then the endpoints of the enrolled machine. */
     const char *const *endpoints;
     size_t n_endpoints;
+    /* A node's configuration file. The client then calls that node, as the root of its account. */
+    const char *config;
+    bool may_use_node;  /* this machine's node is used if no server and no identity are set */
     const char *region; /* default: AWS's settings, then the region of the first endpoint */
     const char *profile;
     bool may_be_new_profile; /* a profile that does not exist counts as empty */
@@ -57,9 +60,10 @@ enum app_kind {
     APP_WRITE_ONCE,
 };
 
-/* All members are borrowed. Only `target` is required. */
+/* All members are borrowed. Either `target` or `form` is required. */
 struct app_request {
-    const char *target;  /* the X-Amz-Target, such as "secretsmanager.GetSecretValue" */
+    const char *target; /* the X-Amz-Target, such as "secretsmanager.GetSecretValue" */
+    const char *form; /* a request in AWS's Query protocol, which STS uses; the response is JSON */
     const char *service; /* the name in the signature; NULL: "secretsmanager" */
     /* If "SecretId" or an element of "SecretIdList" is an ARN, the request is signed for the region
      * of the first ARN. A fallback replaces that region in the ARNs. */

@@ -1,10 +1,14 @@
 #include "server/app/app_settings.h"
 
+#include "crypto/tls/tls_verify.h"
 #include "model/secret_id.h"
 #include "net/aws/machine_folder.h"
+#include "server/command/args.h"
+#include "server/command/server_place.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static enum errc add_from(struct app_settings *settings, const char *origin, const char *list,
                           struct err *err) {
@@ -34,6 +38,38 @@ static enum errc choose_endpoints(const struct app_options *options,
         return add_from(settings, "AWS's settings", profile->endpoint, err);
     }
     return OK;
+}
+
+static enum errc use_node(const struct app_options *options, const char *path,
+                          struct app_settings *settings, struct err *err) {
+    struct config *config = NULL;
+    struct server_access access;
+    const enum errc code = config_load(path, &config, err);
+
+    if (code != OK) {
+        return code;
+    }
+    server_place_access(config, &access);
+    const bool is_ours =
+        config->api_cert[0] != '\0' && tls_verify(config->peer_ca, config->api_cert, NULL) == OK;
+
+    (void)snprintf(settings->ca, sizeof(settings->ca), "%s",
+                   options->ca != NULL ? options->ca
+                   : is_ours           ? config->peer_ca
+                                       : "");
+    (void)snprintf(settings->region, sizeof(settings->region), "%.*s", LIMIT_REGION_NAME,
+                   options->region != NULL ? options->region : config->region);
+    settings->config = path;
+    config_free(config);
+    return add_from(settings, path, access.url, err);
+}
+
+/* A caller who has named an identity never gets the node's root key instead. */
+static bool falls_back_to_node(const struct app_options *options) {
+    return options->may_use_node && options->profile == NULL &&
+           aws_variable("AWS_PROFILE") == NULL && aws_variable("AWS_ACCESS_KEY_ID") == NULL &&
+           !machine_is_enrolled(machine_folder(NULL)) && default_config() != NULL &&
+           access(default_config(), R_OK) == 0;
 }
 
 /* Uses the enrolled machine's endpoints if no others are set. The machine's authority applies to
@@ -74,6 +110,10 @@ enum errc app_settings_find(const struct app_options *options, struct app_settin
                                               .may_be_new = options->may_be_new_profile};
     struct aws_profile profile;
     const char *region;
+
+    if (options->config != NULL) {
+        return use_node(options, options->config, ret, err);
+    }
     enum errc code = aws_profile_read(&choice, &profile, err);
 
     if (code != OK) {
@@ -84,6 +124,9 @@ enum errc app_settings_find(const struct app_options *options, struct app_settin
         return err_set(err, ERR_INVALID_PARAMETER, "the path of the CA file is too long");
     }
     code = choose_endpoints(options, &profile, ret, err);
+    if (code == OK && ret->endpoints.n == 0 && falls_back_to_node(options)) {
+        return use_node(options, default_config(), ret, err);
+    }
     code = code == OK ? add_machine(options, ret, err) : code;
     if (code != OK) {
         return code;

@@ -8,6 +8,7 @@ struct app_settings {
     struct endpoints endpoints;
     char region[LIMIT_REGION_NAME + 1]; /* "" if only a server can tell */
     char ca[PATH_MAX];                  /* "" selects the system's authorities */
+    const char *config; /* borrowed; the configuration file if the endpoint is the local node */
 };
 
 /* Fills the zeroed *ret. Returns ERR_INVALID_PARAMETER if a setting is invalid or missing. */

@@ -59,7 +59,7 @@ const struct command agent_commands[] = {
                   OPT(ARG_DURATION, "restart-interval", "DURATION",
                       "Restart a unit no sooner than this after its start", .initial = "3s",
                       .max = 86400),
-                  OPT_CHANGE_DELAY, OPT_APP,
+                  OPT_CHANGE_DELAY, OPT_APP_REMOTE,
                   OPT(ARG_FILE, "socket", "PATH",
                       "Listen on PATH and PATH-once, unless systemd passes the sockets"),
                   OPT(ARG_FOLDER, "state", "FOLDER",

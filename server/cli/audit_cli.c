@@ -345,7 +345,7 @@ const struct command audit_commands[] = {
          ARGS(FILES_OR_NODE,
               OPT(ARG_ENDPOINT, "endpoint", "URL", "Search all nodes of the region at this URL",
                   .group = 1),
-              OPT_SWITCH("all-nodes", "Search all nodes of the local node's region"),
+              OPT_SIGNING, OPT_SWITCH("all-nodes", "Search all nodes of the local node's region"),
               OPT(ARG_TIME, "since", "TIME", "Only records from this time on", .member = "since"),
               OPT(ARG_TIME, "until", "TIME", "Only records up to this time", .member = "until"),
               OPT(ARG_TEXT, "user", "USER", "Only this caller: a name, ARN, account or access key",

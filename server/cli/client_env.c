@@ -1,10 +1,12 @@
 #include "server/cli/client_env.h"
 
 #include "base/print.h"
-#include "server/cli/server_place.h"
 #include "server/command/members.h"
+#include "server/command/server_place.h"
+#include "server/command/signed_client.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 /* The generated shell script unsets these variables. If they were left over in the user's shell,
  * they would override the exported ones, or make AWS clients refuse a custom endpoint. */
@@ -109,6 +111,8 @@ bool client_env_print(const struct server *server, const json_t *key) {
         server_place_access(server->config, &access);
         env.url = access.url;
         env.ca = access.ca[0] != '\0' ? access.ca : NULL;
+    } else if (signed_client_ca() != NULL) {
+        env.ca = realpath(signed_client_ca(), access.ca);
     }
     client_env_write(&text, &env);
     return !text.failed && print_bytes(stdout, text.data, text.len);

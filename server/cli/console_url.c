@@ -2,7 +2,7 @@
 
 #include "crypto/tls/tls.h"
 #include "crypto/tls/tls_hosts.h"
-#include "server/cli/server_place.h"
+#include "server/command/server_place.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,11 +3,12 @@
  * If the node has no such file, it is asked for a temporary root access key. */
 #include "base/locked.h"
 #include "base/print.h"
-#include "server/cli/emergency_cli.h"
-#include "server/cli/server_place.h"
 #include "server/cli/typed.h"
 #include "server/command/command.h"
+#include "server/command/node_key.h"
 #include "server/command/progress.h"
+#include "server/command/server_place.h"
+#include "server/command/signed_client.h"
 #include "state/commands/secret_ops.h"
 #include "transfer/aws/service_source.h"
 #include "transfer/files/plain_output.h"
@@ -22,7 +23,7 @@ enum { GROUP = 16, URL_MOST = 512, OUTPUT_MOST = 64 * 1024 * 1024 };
 
 struct export_job {
     struct cli *cli;
-    struct credentials *credentials; /* NULL with --endpoint */
+    struct aws_key key; /* empty with --endpoint */
     struct service *service;
     struct source *source;
     struct service *target; /* with --to */
@@ -37,16 +38,16 @@ struct export_job {
 
 static enum errc open_source(struct export_job *job, struct err *err) {
     const struct server *server = &job->cli->server;
-    struct service_options options = {.endpoint = server->endpoint, .region = server->region};
+    struct service_options options = {
+        .endpoint = server->endpoint, .region = server->region, .ca = signed_client_ca()};
     struct sigv4_signer signer;
     char url[URL_MOST];
     size_t n;
     char *const *patterns = arg_words(job->cli, "secrets", &n);
-    enum errc code =
-        server->config != NULL ? emergency_or_file_key(server->config, &job->credentials, err) : OK;
+    enum errc code = server->config != NULL ? node_key_get(server->config, &job->key, err) : OK;
 
     if (code == OK && server->config != NULL) {
-        signer = sigv4_signer_of(job->credentials);
+        signer = aws_key_signer(&job->key);
         options.signer = &signer;
         server_place_url(server->config, url, sizeof(url));
         options.endpoint = url;
@@ -283,7 +284,7 @@ static enum errc run_export(struct cli *cli, struct err *err) {
     service_client_free(job.client);
     service_free(job.target);
     service_free(job.service);
-    credentials_free(job.credentials);
+    aws_key_fini(&job.key);
     cli->status = job.n_failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
     return code;
 }

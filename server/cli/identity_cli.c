@@ -338,8 +338,15 @@ static enum errc keep_user(struct cli *cli, const char *account, const char *use
     if (code != OK) {
         return code == ERR_RESOURCE_NOT_FOUND ? OK : code;
     }
-    print(arg_on(cli, "env") ? stderr : stdout, "The user %s exists already.\n", user);
+    print(arg_on(cli, "env") ? stderr : cli_notes(cli), "The user %s exists already.\n", user);
     return policy != NULL ? tie_policy(cli, account, "Attach", policy, "User", user, err) : OK;
+}
+
+static enum errc report_creation(struct cli *cli, const char *account, bool is_created) {
+    out_text(cli, "account", account);
+    out_text(cli, "name", arg_text(cli, "subject"));
+    out_member(cli, "created", json_boolean(is_created));
+    return OK;
 }
 
 static enum errc run_create(struct cli *cli, struct err *err) {
@@ -355,7 +362,7 @@ static enum errc run_create(struct cli *cli, struct err *err) {
 
         code = keep_user(cli, account, name, &exists, err);
         if (exists) {
-            return code;
+            return code == OK ? report_creation(cli, account, false) : code;
         }
     }
     /* Parse the policy file locally, because IAM's error would not give the line number. */
@@ -371,8 +378,9 @@ static enum errc run_create(struct cli *cli, struct err *err) {
     if (code != OK) {
         return code;
     }
-    print(arg_on(cli, "env") ? stderr : stdout, "+ %s %s\n", kind->word, name);
-    return kind == &users ? equip_user(cli, account, name, err) : OK;
+    print(arg_on(cli, "env") ? stderr : cli_notes(cli), "+ %s %s\n", kind->word, name);
+    code = kind == &users ? equip_user(cli, account, name, err) : OK;
+    return code == OK ? report_creation(cli, account, true) : code;
 }
 
 /* --- rows --- */
@@ -555,11 +563,13 @@ const struct command identity_commands[] = {
     {.words = "user create",
      .works_anywhere = true,
      .summary = "Create a user, optionally with a policy and an access key",
-     .args = ARGS(NAME("The user"), IN_ACCOUNT, PATH,
-                  OPT(ARG_TEXT, "policy", "NAME|ARN",
-                      "Attach this policy; a user starts with no permissions"),
-                  OPT_SWITCH("env", "Create an access key, and print it as shell exports"),
-                  OPT_IF_MISSING("If the user exists, only attach the policy")),
+     .args =
+         ARGS(NAME("The user"), IN_ACCOUNT, PATH,
+              OPT(ARG_TEXT, "policy", "NAME|ARN",
+                  "Attach this policy; a user starts with no permissions"),
+              OPT_SWITCH("env", "Create an access key, and print it as shell exports", .group = 1),
+              OPT_SWITCH("json", "Print JSON", .group = 1),
+              OPT_IF_MISSING("If the user exists, only attach the policy")),
      .example = "alice --policy SecretsManagerReadWrite --env > alice.env",
      .run = run_create,
      .data = &users},
@@ -569,7 +579,7 @@ const struct command identity_commands[] = {
     {.words = "group create",
      .works_anywhere = true,
      .summary = "Create a group, whose policies apply to all its users",
-     .args = ARGS(NAME("The group"), IN_ACCOUNT, PATH),
+     .args = ARGS(NAME("The group"), IN_ACCOUNT, PATH, OPT_JSON),
      .example = "developers",
      .run = run_create,
      .data = &groups},
@@ -597,7 +607,7 @@ const struct command identity_commands[] = {
      .args = ARGS(NAME("The role"),
                   OPT(ARG_FILE, "trust", "FILE|-",
                       "The trust policy, which says who may assume the role", IS_REQUIRED),
-                  IN_ACCOUNT, PATH),
+                  IN_ACCOUNT, PATH, OPT_JSON),
      .example = "deploy --trust trust.json",
      .run = run_create,
      .data = &roles},
@@ -609,7 +619,7 @@ const struct command identity_commands[] = {
      .summary = "Create a managed policy for users, groups and roles",
      .args = ARGS(NAME("The policy"),
                   OPT(ARG_FILE, "document", "FILE|-", "The policy document", IS_REQUIRED),
-                  IN_ACCOUNT, PATH),
+                  IN_ACCOUNT, PATH, OPT_JSON),
      .example = "read-db --document read-db.json",
      .run = run_create,
      .data = &policies},

@@ -148,7 +148,7 @@ const struct command key_commands[] = {
     {.words = "key end-sessions",
      .summary = "Invalidate all temporary credentials, in every region",
      .description = "This replaces the keys that protect session tokens.",
-     .args = ARGS(OPT_SERVER),
+     .args = ARGS(OPT_SERVER, OPT_JSON),
      .example = "",
      .operation = "EndSessions"},
     {0},

@@ -317,7 +317,8 @@ static enum errc run_logout(struct cli *cli, struct err *err) {
             : is_local      ? OK
                             : end_on_server(cli, session, &why);
     if (ended == ERR_RESOURCE_NOT_FOUND) {
-        print(cli->out, "The profile %s is not logged in.\n", files.name);
+        print(cli_notes(cli), "The profile %s is not logged in.\n", files.name);
+        out_member(cli, "was_logged_in", json_false());
         return OK;
     }
     if (ended != OK && ended != ERR_EXPIRED_TOKEN) {
@@ -327,10 +328,15 @@ static enum errc run_logout(struct cli *cli, struct err *err) {
                        why.message);
     }
     code = login_cache_remove(session, err);
+    if (code == OK) {
+        out_member(cli, "was_logged_in", json_true());
+        out_text(cli, "session", session);
+        out_member(cli, "ended_on_server", json_boolean(ended == OK && !is_local));
+    }
     if (code == OK && ended == OK && !is_local) {
-        print(cli->out, "Logged out %s. The login has ended on the server.\n", session);
+        print(cli_notes(cli), "Logged out %s. The login has ended on the server.\n", session);
     } else if (code == OK) {
-        print(cli->out, "Removed the login of %s from this machine. %s\n", session,
+        print(cli_notes(cli), "Removed the login of %s from this machine. %s\n", session,
               is_local ? "A copy of it works until it expires."
                        : "The server does not know it: it has ended already, or another server "
                          "issued it.");
@@ -347,13 +353,14 @@ const struct command login_commands[] = {
          "your AWS profile, so that this program, the AWS CLI and the SDKs use the login "
          "and refresh its credentials.",
      .args = ARGS(OPT_SWITCH("remote", "Use a browser on another device, and paste a code"),
-                  OPT_APP, OPT_JSON),
-     .example = "--endpoint https://secrets.example.com:7401\n--remote --profile redoubt",
+                  OPT_APP_REMOTE, OPT_JSON),
+     .example = "--endpoint https://secrets.example.com:7400\n--remote --profile redoubt",
      .check = app_options_check,
      .run = run_login},
     {.words = "logout",
      .summary = "End your login on the server, and remove it from this machine",
-     .args = ARGS(OPT_SWITCH("local", "Only remove the login from this machine"), OPT_APP),
+     .args = ARGS(OPT_SWITCH("local", "Only remove the login from this machine"), OPT_APP_REMOTE,
+                  OPT_JSON),
      .example = "--profile redoubt",
      .check = app_options_check,
      .run = run_logout},

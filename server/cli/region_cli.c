@@ -150,20 +150,20 @@ static void print_reverse_command(struct cli *cli) {
     size_t i;
 
     cli_sentence(cli, "{region} does not know {here} yet. Run on one of its nodes:", NULL);
-    print(stdout, "redoubt region add %s --config FILE --address ", config->region);
+    print(cli_notes(cli), "redoubt region add %s --config FILE --address ", config->region);
     const bool is_known = server_call(&cli->server, "ListNodes", NULL, &status, &ignored) == OK;
     json_array_foreach(is_known ? member_get(status, "members") : NULL, i, node) {
         struct member_address address;
         if (member_address_parse(member_text(node, "address"), &address) == OK) {
-            print(stdout, "%s%s", comma, address.peer);
+            print(cli_notes(cli), "%s%s", comma, address.peer);
             comma = ",";
         }
     }
     if (comma[0] == '\0') { /* a single node may have no address in the Raft configuration */
-        print(stdout, "%s",
+        print(cli_notes(cli), "%s",
               config->peer_address[0] != '\0' ? config->peer_address : config->peer_listen);
     }
-    print(stdout, " --ca-sha256 %s%s\n", arg_text(cli, "ca-sha256"),
+    print(cli_notes(cli), " --ca-sha256 %s%s\n", arg_text(cli, "ca-sha256"),
           config->is_witness ? " --witness" : "");
 }
 
@@ -229,6 +229,8 @@ static enum errc run_add(struct cli *cli, struct err *err) {
                  : arg_on(cli, "witness") ? "{region} is a witness of {here}."
                                           : "{region} is a peer of {here}.",
                  NULL);
+    out_text(cli, "region", arg_text(cli, "region"));
+    out_member(cli, "is_mutual", json_boolean(is_aws || knows_us));
     if (!is_aws && !knows_us) {
         print_reverse_command(cli);
     }
@@ -304,13 +306,16 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
     if (code != OK) {
         return code;
     }
+    out_text(cli, "region", region);
+    out_member(cli, "failed_replications", json_integer((json_int_t)ties.links));
+    out_member(cli, "read_only_replicas", json_integer((json_int_t)ties.replicas));
     cli_sentence(cli, "{region} is no longer a peer of {here}.", NULL);
     if (ties.links > 0) {
-        print(stdout, "The replication of %s to %s now has the status Failed.\n",
+        print(cli_notes(cli), "The replication of %s to %s now has the status Failed.\n",
               count_text(many, ties.links, "secret", "secrets"), region);
     }
     if (ties.replicas > 0) {
-        print(stdout, "%s from %s will stay read-only until promoted.\n",
+        print(cli_notes(cli), "%s from %s will stay read-only until promoted.\n",
               count_text(many, ties.replicas, "replica", "replicas"), region);
     }
     return OK;
@@ -411,16 +416,16 @@ const struct command region_commands[] = {
          "Run this in both regions. Nothing changes unless a node of REGION answers with the "
          "right certificate. An address that starts with aws: makes AWS Secrets Manager the "
          "peer, and needs no --ca-sha256.",
-     .args =
-         ARGS(OPERAND_PEER, OPT_NODE,
-              OPT(ARG_TEXT, "address", "HOST:PORT,...", "The peer ports of the region's nodes",
-                  IS_REQUIRED, .member = "addresses"),
-              OPT(ARG_TEXT, "ca-sha256", "HEX",
-                  "The fingerprint of the deployment's certificate authority"),
-              OPT_SWITCH("isolated",
-                         "Share no users or access keys with REGION; `--isolated no` undoes this",
-                         .group = 1),
-              OPT_SWITCH("witness", "REGION is a witness of failover groups", .group = 1)),
+     .args = ARGS(
+         OPERAND_PEER, OPT_NODE,
+         OPT(ARG_TEXT, "address", "HOST:PORT,...", "The peer ports of the region's nodes",
+             IS_REQUIRED, .member = "addresses"),
+         OPT(ARG_TEXT, "ca-sha256", "HEX",
+             "The fingerprint of the deployment's certificate authority"),
+         OPT_SWITCH("isolated",
+                    "Share no users or access keys with REGION; `--isolated no` undoes this",
+                    .group = 1),
+         OPT_SWITCH("witness", "REGION is a witness of failover groups", .group = 1), OPT_JSON),
      .example = "eu-west-1 --address west1.example.org:7500 --ca-sha256 $FINGERPRINT",
      .check = check_add,
      .run = run_add},
@@ -428,7 +433,8 @@ const struct command region_commands[] = {
      .summary = "Remove a region from this region's peers",
      .args =
          ARGS(OPERAND_PEER, OPT_SERVER,
-              OPT_SWITCH("force", "Remove it even if secrets replicate between the two regions")),
+              OPT_SWITCH("force", "Remove it even if secrets replicate between the two regions"),
+              OPT_JSON),
      .example = "eu-west-1",
      .run = run_remove},
     {.words = "region list",
@@ -438,13 +444,13 @@ const struct command region_commands[] = {
      .run = run_list},
     {.words = "region pause",
      .summary = "Pause replication to a region; changes wait until it is resumed",
-     .args = ARGS(OPERAND_PEER, OPT_SERVER),
+     .args = ARGS(OPERAND_PEER, OPT_SERVER, OPT_JSON),
      .example = "eu-west-1",
      .operation = "PauseRegion",
      .success = "Paused replication to {region}. To resume it: redoubt region resume {region}"},
     {.words = "region resume",
      .summary = "Resume replication to a paused region",
-     .args = ARGS(OPERAND_PEER, OPT_SERVER),
+     .args = ARGS(OPERAND_PEER, OPT_SERVER, OPT_JSON),
      .example = "eu-west-1",
      .operation = "ResumeRegion",
      .success = "Resumed replication to {region}."},

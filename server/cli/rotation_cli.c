@@ -291,6 +291,7 @@ static enum errc run_now(struct cli *cli, struct err *err) {
     const enum errc code = server_call(&cli->server, "RunRotation", cli->request, &response, err);
     json_t *row;
 
+    member_set_text(cli->request, "how", NULL); /* ListRotations gets the same request */
     if (code != OK) {
         print(stderr, "redoubt: %s\n", err->message);
         cli->status = EXIT_FAILURE;
@@ -301,7 +302,11 @@ static enum errc run_now(struct cli *cli, struct err *err) {
     }
     OUT_COPY(cli, response, "token");
     if (!cli->is_json) {
-        cli_sentence(cli, "Started the rotation of {secret}. Its version is {token}.", response);
+        cli_sentence(cli,
+                     arg_on(cli, "retry")
+                         ? "Started another attempt for {secret}. Its version is {token}."
+                         : "Started the rotation of {secret}. Its version is {token}.",
+                     response);
     }
     if (!cli->is_json && !arg_on(cli, "wait")) {
         cli_sentence(cli, "To follow progress: redoubt rotation history {secret}", NULL);
@@ -329,6 +334,8 @@ const struct command rotation_commands[] = {
      .summary = "Rotate a secret now, with its configured function",
      .args =
          ARGS(OPERAND_SECRET("The secret's name or ARN"), OPT_SERVER, OPT_OWNER,
+              OPT_SWITCH("retry", "Make the next attempt of a failing rotation now",
+                         .member = "how", .word = "retry"),
               OPT_SWITCH("wait", "Wait for the end, and exit with 1 unless the rotation succeeds"),
               OPT_JSON),
      .example = "app/db --wait",

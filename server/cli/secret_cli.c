@@ -46,9 +46,8 @@ void secret_cli_note_fallback(const struct app_client *client) {
     }
 }
 
-/* Sends a request about `id`. `verb` describes the request in an error. */
-static enum errc call(struct app_client *client, const struct app_request *request,
-                      const char *verb, const char *id, json_t **ret, struct err *err) {
+enum errc secret_cli_call(struct app_client *client, const struct app_request *request,
+                          const char *verb, const char *id, json_t **ret, struct err *err) {
     struct err why;
     const enum errc code = app_call(client, request, ret, &why);
 
@@ -134,7 +133,7 @@ static enum errc each_row(struct cli *cli, struct app_client *client, const stru
         AUTO(json_text_release) json_t *page = NULL;
         const json_t *rows;
 
-        code = call(client, &request, listing->verb, listing->id, &page, err);
+        code = secret_cli_call(client, &request, listing->verb, listing->id, &page, err);
         if (code == OK && request.region == NULL) {
             secret_cli_note_fallback(client);
             (void)snprintf(region, sizeof(region), "%s", app_client_origin(client).region);
@@ -349,7 +348,8 @@ static enum errc run_show(struct cli *cli, struct err *err) {
     struct secret_reference reference;
     enum errc code = secret_cli_open(cli, false, NULL, &reference, &client, err);
 
-    code = code == OK ? call(client, &request, "describe", reference.id, &secret, err) : code;
+    code = code == OK ? secret_cli_call(client, &request, "describe", reference.id, &secret, err)
+                      : code;
     if (code != OK) {
         return code;
     }
@@ -370,7 +370,7 @@ static enum errc check_exists(struct app_client *client, const char *id, struct 
     AUTO(json_text_release) json_t *body = MEMBERS("SecretId", id);
     const struct app_request request = {
         .target = "secretsmanager.DescribeSecret", .body = body, .has_no_fallback = true};
-    const enum errc code = call(client, &request, "delete", id, NULL, err);
+    const enum errc code = secret_cli_call(client, &request, "delete", id, NULL, err);
 
     return code == ERR_ACCESS_DENIED ? OK : code;
 }
@@ -387,7 +387,8 @@ static enum errc run_delete(struct cli *cli, struct err *err) {
     enum errc code = secret_cli_open(cli, false, NULL, &reference, &client, err);
 
     code = code == OK && is_final ? check_exists(client, reference.id, err) : code;
-    code = code == OK ? call(client, &request, "delete", reference.id, &response, err) : code;
+    code = code == OK ? secret_cli_call(client, &request, "delete", reference.id, &response, err)
+                      : code;
     if (code != OK) {
         return code;
     }
@@ -410,7 +411,8 @@ static enum errc run_restore(struct cli *cli, struct err *err) {
     struct secret_reference reference;
     enum errc code = secret_cli_open(cli, false, NULL, &reference, &client, err);
 
-    code = code == OK ? call(client, &request, "restore", reference.id, &response, err) : code;
+    code = code == OK ? secret_cli_call(client, &request, "restore", reference.id, &response, err)
+                      : code;
     if (code == OK && cli->is_json) {
         out_json(cli, response);
     } else if (code == OK) {
@@ -420,8 +422,6 @@ static enum errc run_restore(struct cli *cli, struct err *err) {
     return code;
 }
 
-#define SECRET                                                                                     \
-    OPERAND(ARG_SECRET, "secret", "SECRET", "The secret's name or ARN", .member = "SecretId")
 #define REFERENCE                                                                                  \
     OPERAND(ARG_SECRET, "secret", "SECRET[#KEY]",                                                  \
             "The secret's name or ARN, and optionally a key of its JSON value")
@@ -456,7 +456,7 @@ const struct command secret_commands[] = {
      .description = "The editor is $VISUAL or $EDITOR, and its file lies in memory. If somebody "
                     "else changes the secret meanwhile, their value stays, and the command names "
                     "the file with your edit.",
-     .args = ARGS(SECRET, OPT_APP),
+     .args = ARGS(OPERAND_SECRET_ID, OPT_APP, OPT_JSON),
      .example = "app/db",
      .run = secret_cli_edit},
     {.words = "secret list",
@@ -472,17 +472,17 @@ const struct command secret_commands[] = {
      .run = run_list},
     {.words = "secret show",
      .summary = "Describe a secret, without its value",
-     .args = ARGS(SECRET, OPT_APP, OPT_JSON),
+     .args = ARGS(OPERAND_SECRET_ID, OPT_APP, OPT_JSON),
      .example = "app/db",
      .run = run_show},
     {.words = "secret history",
      .summary = "List the versions of a secret, newest first",
-     .args = ARGS(SECRET, OPT_APP, OPT_JSON),
+     .args = ARGS(OPERAND_SECRET_ID, OPT_APP, OPT_JSON),
      .example = "app/db",
      .run = run_history},
     {.words = "secret delete",
      .summary = "Delete a secret, which can be restored for 30 days",
-     .args = ARGS(SECRET,
+     .args = ARGS(OPERAND_SECRET_ID,
                   OPT(ARG_NUMBER, "recovery-days", "DAYS", "How long the secret can be restored",
                       .min = 7, .max = 30, .member = "RecoveryWindowInDays", .group = 1),
                   OPT_SWITCH("without-recovery", "Destroy the secret and all its versions now",
@@ -492,7 +492,7 @@ const struct command secret_commands[] = {
      .run = run_delete},
     {.words = "secret restore",
      .summary = "Cancel the deletion of a secret",
-     .args = ARGS(SECRET, OPT_APP, OPT_JSON),
+     .args = ARGS(OPERAND_SECRET_ID, OPT_APP, OPT_JSON),
      .example = "app/db",
      .run = run_restore},
     {0},

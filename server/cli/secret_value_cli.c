@@ -259,7 +259,9 @@ static enum errc edit_value(struct cli *cli, struct app_client *client,
     }
     if (edited.bytes.len == seen->bytes.len &&
         digest_equal(edited.bytes.data, seen->bytes.data, seen->bytes.len)) {
-        print(cli->out, "The value is unchanged.\n");
+        print(cli_notes(cli), "The value is unchanged.\n");
+        OUT_COPY(cli, seen->about, "ARN", "Name", "VersionId");
+        out_member(cli, "Unchanged", json_true());
         return OK;
     }
     (void)cancel_on_signals();

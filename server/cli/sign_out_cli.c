@@ -1,5 +1,4 @@
 /* `redoubt user sign-out` and `redoubt role sign-out` end the sessions of one person. */
-#include "base/print.h"
 #include "model/json_text.h"
 #include "server/cli/default_account.h"
 
@@ -13,7 +12,8 @@ static enum errc run_sign_out(struct cli *cli, struct err *err) {
         code = server_call(&cli->server, "SignOutPerson", cli->request, &reply, err);
     }
     if (code == OK) {
-        print(stdout, "Ended the sessions and logins that this person has begun so far.\n");
+        OUT_COPY(cli, cli->request, "account", "user", "role", "subject");
+        cli_sentence(cli, "Ended the sessions and logins that this person has begun so far.", NULL);
     }
     return code;
 }
@@ -24,7 +24,7 @@ const struct command sign_out_commands[] = {
      .summary = "End a user's sessions and logins, in every region",
      .description = "Roles that the user has assumed end too. The user's access keys keep working.",
      .args = ARGS(OPERAND(ARG_TEXT, "user", "NAME", "The user", .member = "user"),
-                  OPT_DEFAULT_ACCOUNT, OPT_SERVER),
+                  OPT_DEFAULT_ACCOUNT, OPT_SERVER, OPT_JSON),
      .example = "alice",
      .run = run_sign_out},
     {.words = "role sign-out",
@@ -34,7 +34,7 @@ const struct command sign_out_commands[] = {
      .args = ARGS(OPERAND(ARG_TEXT, "role", "NAME", "The role", .member = "role"),
                   OPT(ARG_TEXT, "subject", "SUB", "The person's claim `sub` at the provider",
                       IS_REQUIRED, .member = "subject"),
-                  OPT_DEFAULT_ACCOUNT, OPT_SERVER),
+                  OPT_DEFAULT_ACCOUNT, OPT_SERVER, OPT_JSON),
      .example = "staff --subject 248289761001",
      .run = run_sign_out},
     {0},

@@ -45,16 +45,26 @@ const char *default_config(void) {
 
 /* ---- Reading the result ---- */
 
-static const struct arg_value *value_of(const struct cli *cli, const char *name) {
-    static const struct arg_value absent = {.text = NULL};
+static const struct arg_value absent = {.text = NULL};
+
+static const struct arg_value *find_value(const struct cli *cli, const char *name,
+                                          bool is_for_signing) {
     const struct arg *args = args_of(cli->command);
 
     for (size_t i = 0; args[i].name != NULL; i++) {
-        if (strcmp(args[i].name, name) == 0) {
+        if (strcmp(args[i].name, name) == 0 && args[i].is_for_signing == is_for_signing) {
             return &cli->values[i];
         }
     }
     return &absent;
+}
+
+static const struct arg_value *value_of(const struct cli *cli, const char *name) {
+    return find_value(cli, name, false);
+}
+
+bool arg_is_declared(const struct cli *cli, const char *name) {
+    return value_of(cli, name) != &absent;
 }
 
 const char *arg_text(const struct cli *cli, const char *name) {
@@ -261,7 +271,7 @@ static enum errc refuse_option(struct cli *cli, const char *word, struct err *er
     const int len = (int)strcspn(word, "=");
 
     for (const struct arg *arg = args_of(cli->command); arg->name != NULL; arg++) {
-        if (!arg->is_operand && !arg->is_hidden) {
+        if (!arg->is_operand && arg_is_listed(cli->command, arg)) {
             suggestion_consider(&suggestion, arg->name);
         }
     }
@@ -278,11 +288,15 @@ static enum errc refuse_option(struct cli *cli, const char *word, struct err *er
 
 /* Finds the option named by the first `len` characters of `name`, which may be a unique prefix. */
 static const struct arg *find_option(const struct command *command, const char *name, size_t len) {
-    const struct arg *found = NULL, *older = NULL;
+    const struct arg *found = NULL, *older = NULL, *signing = NULL;
     size_t n_found = 0;
 
     for (const struct arg *arg = args_of(command); arg->name != NULL && len > 0; arg++) {
         if (!arg->is_operand && strncmp(arg->name, name, len) == 0) {
+            if (arg->is_for_signing) {
+                signing = arg;
+                continue;
+            }
             if (arg->name[len] == '\0') {
                 return arg;
             }
@@ -293,7 +307,15 @@ static const struct arg *find_option(const struct command *command, const char *
             older = arg->keeps_abbreviations ? arg : older;
         }
     }
+    if (n_found == 0 || (signing != NULL && signing->name[len] == '\0' && found->is_ignored)) {
+        return signing;
+    }
     return n_found == 1 ? found : older;
+}
+
+bool arg_is_listed(const struct command *command, const struct arg *arg) {
+    return arg->is_for_signing ? find_option(command, arg->name, strlen(arg->name)) == arg
+                               : !arg->is_hidden;
 }
 
 static enum errc give_option(struct cli *cli, const struct arg *arg, const char *text,
@@ -434,6 +456,21 @@ static enum errc complete(struct cli *cli, const struct arg *arg, struct err *er
                : OK;
 }
 
+/* A local node needs no signature, so these options would be ignored without an endpoint. */
+static enum errc check_signing(struct cli *cli, struct err *err) {
+    const struct arg *args = args_of(cli->command);
+
+    for (size_t i = 0; args[i].name != NULL && arg_text(cli, "endpoint") == NULL; i++) {
+        if (args[i].is_for_signing && cli->values[i].is_given) {
+            return cli_usage(cli, err,
+                             "--%s applies to a server at a URL. Add --endpoint URL, or leave out "
+                             "--%s to use the local node",
+                             args[i].name, args[i].name);
+        }
+    }
+    return OK;
+}
+
 static void fill_member(json_t *request, const struct arg *arg, const struct arg_value *value) {
     char text[WORDS_TEXT];
 
@@ -504,13 +541,18 @@ enum errc args_parse(struct cli *cli, int argc, char **argv, struct err *err) {
             code = take_option(cli, word, &input, err);
         }
     }
+    if (code == OK) {
+        code = signed_client_configure(find_value(cli, "profile", true)->text,
+                                       find_value(cli, "region", true)->text,
+                                       find_value(cli, "ca", true)->text, err);
+    }
     for (size_t i = 0; code == OK && args[i].name != NULL; i++) {
         code = complete(cli, &args[i], err);
         if (code == OK && args[i].member != NULL && is_present(&args[i], &cli->values[i])) {
             fill_member(cli->request, &args[i], &cli->values[i]);
         }
     }
-    return code;
+    return code == OK ? check_signing(cli, err) : code;
 }
 
 void args_fini(struct cli *cli) {

@@ -58,6 +58,9 @@ struct arg {
     bool exits_1; /* a bad value exits with 1 instead of 2, as it did in earlier releases */
     /* An ambiguous abbreviation means this option, because it did before the others were added. */
     bool keeps_abbreviations;
+    /* The option says how requests to --endpoint are signed. If the command has an option of its
+     * own with the same name or abbreviation, that option takes precedence. */
+    bool is_for_signing;
     /* The operand is another program's command line, so its first word ends our options. The
      * array that arg_words returns for it ends with NULL. */
     bool ends_options;
@@ -85,13 +88,24 @@ struct arg {
 
 #define CONFIG_FOLDER            "/etc/redoubt"
 
+/* Declares the options that go with --endpoint. They are passed to signed_client.h, and arg_*()
+ * does not find them. */
+#define OPT_SIGNING                                                                                \
+    OPT(ARG_REGION, "region", "REGION",                                                            \
+        "The server's region, instead of the one in AWS's settings", IS_FOR_SIGNING),              \
+        OPT(ARG_TEXT, "profile", "NAME", "The AWS profile, instead of AWS_PROFILE",                \
+            IS_FOR_SIGNING),                                                                       \
+        OPT(ARG_FILE, "ca", "FILE", "The authorities that sign the server's certificate",          \
+            IS_FOR_SIGNING)
+#define IS_FOR_SIGNING .is_for_signing = true, IS_HIDDEN
 /* Declares --config and --endpoint, of which one is used. cli->server is opened before `run`. */
 #define OPT_SERVER                                                                                 \
     OPT(ARG_SERVER, "config", "FILE", "Use the local node that has this configuration file",       \
         IS_REQUIRED, .group = GROUP_SERVER),                                                       \
         OPT(ARG_ENDPOINT, "endpoint", "URL",                                                       \
             "Use the server at this URL, with credentials found as the AWS CLI finds them",        \
-            .group = GROUP_SERVER)
+            .group = GROUP_SERVER),                                                                \
+        OPT_SIGNING
 /* Declares only --config. cli->server is opened with it, but the node need not be running. */
 #define OPT_NODE             OPT(ARG_NODE, "config", "FILE", "The node's configuration file", IS_REQUIRED)
 /* Declares --config for a command that reads the file itself. cli->server is not opened. */
@@ -121,6 +135,7 @@ const char *arg_text(const struct cli *cli, const char *name);
 bool arg_on(const struct cli *cli, const char *name);
 /* Whether the argument is on the command line. This is also true for "--name no". */
 bool arg_given(const struct cli *cli, const char *name);
+bool arg_is_declared(const struct cli *cli, const char *name);
 /* The value of a number, duration or time, or the index of a choice. 0 if there is no value. */
 int64_t arg_number(const struct cli *cli, const char *name);
 /* The value of an ARG_ID, or 0. */
@@ -147,6 +162,8 @@ int args_own_count(const struct command *command, int argc, char **argv);
 void args_fini(struct cli *cli);
 /* Returns the command's arguments, ending with an entry whose `name` is NULL. Never NULL. */
 const struct arg *args_of(const struct command *command);
+/* Whether the help lists the argument, and shell completion offers it. */
+bool arg_is_listed(const struct command *command, const struct arg *arg);
 bool arg_is_required(const struct arg *arg);
 bool arg_has_default_config(const struct arg *arg);
 

@@ -121,13 +121,14 @@ static void print_args(FILE *out, const struct command *command) {
 
     for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
         const size_t end = strlen(help_arg_form(arg, form)) + 4;
-        column = !arg->is_hidden && end > column && end <= ITEM_COLUMN_MAX ? end : column;
+        column =
+            arg_is_listed(command, arg) && end > column && end <= ITEM_COLUMN_MAX ? end : column;
     }
     if (column > 0) {
         print(out, "\nArguments:\n");
     }
     for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
-        if (!arg->is_hidden) {
+        if (arg_is_listed(command, arg)) {
             help_print_item(out, help_arg_form(arg, form), column, help_arg_text(arg, text));
         }
     }

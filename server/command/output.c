@@ -105,16 +105,20 @@ enum errc out_page(struct cli *cli, const struct buf *page, struct err *err) {
     return OK;
 }
 
+FILE *cli_notes(const struct cli *cli) {
+    return cli->is_json ? stderr : cli->out;
+}
+
 static void print_field(struct cli *cli, const char *name, const json_t *object) {
     const json_t *source = member_get(object, name) != NULL ? object : cli->request;
     const json_t *value = member_get(source, name);
 
     if (strcmp(name, "here") == 0) {
-        print(cli->out, "%s", cli->server.region);
+        print(cli_notes(cli), "%s", cli->server.region);
     } else if (json_is_integer(value)) {
-        print(cli->out, "%" PRId64, member_int(source, name));
+        print(cli_notes(cli), "%" PRId64, member_int(source, name));
     } else {
-        print(cli->out, "%s", member_text(source, name));
+        print(cli_notes(cli), "%s", member_text(source, name));
     }
 }
 
@@ -123,13 +127,13 @@ void cli_sentence(struct cli *cli, const char *sentence, const json_t *object) {
         const char *close = strchr(open, '}');
         char name[NAME_MAX_LEN];
         CHECK(close != NULL);
-        (void)print_bytes(cli->out, sentence, (size_t)(open - sentence));
+        (void)print_bytes(cli_notes(cli), sentence, (size_t)(open - sentence));
         (void)snprintf(name, sizeof(name), "%.*s", (int)(close - open - 1), open + 1);
         print_field(cli, name, object);
         sentence = close + 1;
     }
-    (void)print_bytes(cli->out, sentence, strlen(sentence));
-    print(cli->out, "\n");
+    (void)print_bytes(cli_notes(cli), sentence, strlen(sentence));
+    print(cli_notes(cli), "\n");
 }
 
 static void add_cell(struct text_table *table, const struct column *column, const json_t *row) {

@@ -38,9 +38,11 @@ struct json_output {
 /* Prints `page` without escaping control characters, so it must hold only trusted text. */
 MUSTCHECK enum errc out_page(struct cli *cli, const struct buf *page, struct err *err);
 
-/* Prints `sentence` and a newline. A placeholder such as "{id}" is replaced by the member "id" of
- * `object`, or of cli->request if `object` lacks it. "{here}" is replaced by the server's
- * region. */
+/* Returns the stream for sentences: cli->out, or standard error with --json. */
+FILE *cli_notes(const struct cli *cli);
+/* Prints `sentence` and a newline to cli_notes(). A placeholder such as "{id}" is replaced by the
+ * member "id" of `object`, or of cli->request if `object` lacks it. "{here}" is replaced by the
+ * server's region. */
 void cli_sentence(struct cli *cli, const char *sentence, const json_t *object);
 
 /* A missing member or an empty string is shown as "-". A missing count or size is shown as 0. */

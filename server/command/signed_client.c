@@ -10,7 +10,9 @@
 
 enum { TIMEOUT_MS = LIMIT_ADMIN_MS + 10 * 1000, TARGET = 128, STS_TEXT = 16 * 1024 };
 
+static struct aws_profile_choice choice;
 static struct aws_profile profile;
+static const char *given_ca;
 static enum { UNREAD, READ } state;
 static struct err profile_err; /* why the profile could not be read */
 /* Cached, because a credential_process may take seconds or prompt for an MFA code. */
@@ -23,12 +25,33 @@ static void forget(void) {
 static enum errc read_profile(struct err *err) {
     if (state == UNREAD) {
         state = READ;
-        profile_err.code = aws_profile_read(NULL, &profile, &profile_err);
+        profile_err.code = aws_profile_read(&choice, &profile, &profile_err);
     }
     if (profile_err.code != OK) {
         *err = profile_err;
     }
     return profile_err.code;
+}
+
+enum errc signed_client_configure(const char *profile_name, const char *region, const char *ca,
+                                  struct err *err) {
+    choice.name = profile_name != NULL ? profile_name : choice.name;
+    given_ca = ca != NULL ? ca : given_ca;
+    const enum errc code = profile_name != NULL || region != NULL ? read_profile(err) : OK;
+
+    if (code == OK && region != NULL) {
+        signed_client_move(region);
+    }
+    return code;
+}
+
+const char *signed_client_ca(void) {
+    struct err ignored;
+
+    if (given_ca != NULL) {
+        return given_ca;
+    }
+    return read_profile(&ignored) == OK && profile.ca[0] != '\0' ? profile.ca : NULL;
 }
 
 const char *signed_client_endpoint(void) {
@@ -45,8 +68,9 @@ enum errc signed_client_region(const char **ret, struct err *err) {
     enum errc code = read_profile(err);
 
     if (code == OK && profile.region[0] == '\0') {
-        code = err_set(err, ERR_INVALID_PARAMETER,
-                       "no region is set. Set AWS_REGION, or `region` in the AWS profile");
+        code = err_set(
+            err, ERR_INVALID_PARAMETER,
+            "no region is set. Use --region, or set AWS_REGION, or `region` in the AWS profile");
     }
     *ret = profile.region;
     return code;
@@ -72,8 +96,7 @@ bool signed_client_is_for(const char *place) {
  * commands exist to repair a region that is not ready. A second pass accepts the nodes of other
  * regions, which forward a request or name their region instead. */
 static enum errc check_node(void *arg, const struct endpoint_attempt *attempt, struct err *err) {
-    const struct http_call how = {.ca = profile.ca[0] != '\0' ? profile.ca : NULL,
-                                  .timeout_ms = attempt->timeout_ms};
+    const struct http_call how = {.ca = signed_client_ca(), .timeout_ms = attempt->timeout_ms};
     const char *region = attempt->endpoint->region;
     bool is_ready = false;
     enum errc code = OK;
@@ -91,7 +114,7 @@ static enum errc check_node(void *arg, const struct endpoint_attempt *attempt, s
 
 enum errc signed_client_choose(const char *place, bool takes_any_region, const char **ret,
                                bool *ret_had_choice, struct err *err) {
-    const struct http_call probes = {.ca = profile.ca[0] != '\0' ? profile.ca : NULL};
+    const struct http_call probes = {.ca = signed_client_ca()};
     const struct endpoints_policy policy = {.n_passes = takes_any_region ? 2 : 1,
                                             .probes = &probes};
     static struct endpoints endpoints;
@@ -114,7 +137,11 @@ enum errc signed_client_choose(const char *place, bool takes_any_region, const c
 }
 
 static enum errc get_key(const char *endpoint, struct aws_key *ret, struct err *err) {
-    const struct credential_options options = {.endpoint = endpoint, .is_for_redoubt = true};
+    const struct credential_options options = {.choice = choice,
+                                               .endpoint = endpoint,
+                                               .ca = given_ca,
+                                               .region = profile.region,
+                                               .is_for_redoubt = true};
     enum errc code;
 
     if (credentials == NULL) {
@@ -142,7 +169,7 @@ static enum errc send_signed(const char *endpoint, const char *service, const ch
                                      .region = profile.region,
                                      .body = body->data,
                                      .len = body->len,
-                                     .ca = profile.ca[0] != '\0' ? profile.ca : NULL,
+                                     .ca = signed_client_ca(),
                                      .timeout_ms = TIMEOUT_MS};
     AUTO(aws_key_fini) struct aws_key key = {.id = ""};
     struct sigv4_signer signer;

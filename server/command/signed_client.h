@@ -8,6 +8,12 @@
 
 #include <stdbool.h>
 
+/* Overrides AWS's settings with the arguments that are not NULL, which must outlive all requests.
+ * Call this first. Returns an error if the named profile cannot be read. */
+MUSTCHECK enum errc signed_client_configure(const char *profile_name, const char *region,
+                                            const char *ca, struct err *err);
+/* Returns the file of trusted authorities, or NULL for the system's. */
+const char *signed_client_ca(void);
 /* Returns $REDOUBT_ENDPOINTS, or else the endpoint that the AWS CLI would use, in static memory.
  * Returns NULL if neither is set. */
 const char *signed_client_endpoint(void);

@@ -94,8 +94,8 @@ static enum errc make_deployment(struct site *site, const struct init *init, str
     return code == OK ? setup_add_node(setup, init->region, init->hosts, ca, ca_key, err) : code;
 }
 
-static void print_made(const struct site *site, const struct init *init) {
-    print(stdout,
+static void print_made(const struct cli *cli, const struct site *site, const struct init *init) {
+    print(cli_notes(cli),
           "Region %s is set up in %s:\n"
           "  " SETUP_ROOT_KEY "   decrypts the region's secrets. Keep a copy elsewhere: without it "
           "they are lost\n"
@@ -135,7 +135,7 @@ static enum errc run_init(struct cli *cli, struct err *err) {
     code = code == OK ? install_node(&site, &setup, cli, err) : code;
     site_close(&site, code == OK);
     if (code == OK) {
-        print_made(&site, &init);
+        print_made(cli, &site, &init);
         code = install_start(&site, &setup, cli, err);
     }
     setup_fini(&setup);

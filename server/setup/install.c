@@ -286,7 +286,14 @@ bool install_is_done(const struct site *site, const struct cli *cli) {
     return arg_on(cli, "if-missing") && access(site->config, F_OK) == 0 && site_has_data(site);
 }
 
-enum errc install_confirm(const struct site *site, const char *region, const struct cli *cli,
+static void out_node(struct cli *cli, const struct site *site, const char *region,
+                     bool is_created) {
+    out_text(cli, "region", region);
+    out_text(cli, "config", site->config);
+    out_member(cli, "created", json_boolean(is_created));
+}
+
+enum errc install_confirm(const struct site *site, const char *region, struct cli *cli,
                           struct err *err) {
     struct config *config = NULL;
     enum errc code = config_load(site->config, &config, err);
@@ -297,13 +304,14 @@ enum errc install_confirm(const struct site *site, const char *region, const str
                        config->region, region);
     }
     if (code == OK) {
-        print(stdout, "This machine has a node of %s already.\n", config->region);
+        print(cli_notes(cli), "This machine has a node of %s already.\n", config->region);
+        out_node(cli, site, config->region, false);
     }
     config_free(config);
     return code == OK && starts_service(cli) ? start_service(site, err) : code;
 }
 
-enum errc install_start(const struct site *site, const struct setup *setup, const struct cli *cli,
+enum errc install_start(const struct site *site, const struct setup *setup, struct cli *cli,
                         struct err *err) {
     const char *region = setup_find(setup, SETUP_FACT, "region");
     const bool starts = starts_service(cli);
@@ -316,19 +324,20 @@ enum errc install_start(const struct site *site, const struct setup *setup, cons
     if (code != OK) {
         return code;
     }
+    out_node(cli, site, region, true);
     if (setup_is_of_witness(setup)) {
-        print(stdout, "The witness %s %s the other regions at %s\n", region,
+        print(cli_notes(cli), "The witness %s %s the other regions at %s\n", region,
               starts ? "answers" : "will answer", setup_address_text(&own, SETUP_PEER, address));
     } else {
-        print(stdout, "This node of %s %s at https://%s\n", region,
+        print(cli_notes(cli), "This node of %s %s at https://%s\n", region,
               starts ? "serves" : "will serve", setup_address_text(&own, 0, address));
     }
     if (site->is_service && !starts) {
-        print(stdout, "Start it:  systemctl enable --now redoubt\n");
+        print(cli_notes(cli), "Start it:  systemctl enable --now redoubt\n");
     } else if (!starts) {
         buf_init(&word, CLIENT_ENV_MAX);
         shell_word_write(&word, site->config, strlen(site->config));
-        print(stdout, "Start it:  redoubt server --config %.*s\n", (int)word.len,
+        print(cli_notes(cli), "Start it:  redoubt server --config %.*s\n", (int)word.len,
               (const char *)word.data);
         buf_fini(&word);
     }

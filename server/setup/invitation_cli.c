@@ -86,6 +86,7 @@ static enum errc run_revoke(struct cli *cli, struct err *err) {
     code = code == OK ? server_call(&cli->server, "RevokeInvitation", cli->request, &revoked, err)
                       : code;
     if (code == OK) {
+        OUT_COPY(cli, revoked, "kind", "region", "address");
         cli_sentence(cli, "The invitation {how} for {address} is revoked.", revoked);
     }
     if (code == OK && !member_is(revoked, "kind", "node")) {
@@ -108,7 +109,8 @@ const struct command invitation_commands[] = {
                         COL("AT NODE", "node"), COL("CREATED BY", "by"))},
     {.words = "invitation revoke",
      .summary = "Revoke an invitation that has not been used yet",
-     .args = ARGS(OPERAND(ARG_TEXT, "id", "ID", "The id that `invitation list` shows"), OPT_NODE),
+     .args = ARGS(OPERAND(ARG_TEXT, "id", "ID", "The id that `invitation list` shows"), OPT_NODE,
+                  OPT_JSON),
      .example = "9c0e7b1d24685f3a",
      .check = check_revoke,
      .run = run_revoke},

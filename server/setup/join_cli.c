@@ -155,7 +155,7 @@ static enum errc run_join(struct cli *cli, struct err *err) {
     site_close(&site, code == OK);
     if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL &&
         !setup_is_of_witness(&setup)) {
-        print(stdout,
+        print(cli_notes(cli),
               "Region %s is set up in %s. Keep a copy of its " SETUP_ROOT_KEY
               " elsewhere: without it the region's secrets are lost.\n",
               setup_find(&setup, SETUP_FACT, "region"), site.folder);
@@ -163,8 +163,9 @@ static enum errc run_join(struct cli *cli, struct err *err) {
     /* An isolated region has an account of its own, and can be in no group. */
     if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL &&
         setup_find(&setup, SETUP_FACT, "account") == NULL) {
-        print(stdout, "To use it against the loss of a site, run in the region that has the "
-                      "secrets: redoubt protect\n");
+        print(cli_notes(cli),
+              "To use it against the loss of a site, run in the region that has the "
+              "secrets: redoubt protect\n");
     }
     code = code == OK ? install_start(&site, &setup, cli, err) : code;
     setup_fini(&setup);

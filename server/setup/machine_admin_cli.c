@@ -7,6 +7,7 @@
 #include "crypto/tls/tls.h"
 #include "crypto/tls/tls_verify.h"
 #include "server/cli/default_account.h"
+#include "server/command/signed_client.h"
 #include "server/setup/machine_invitation.h"
 #include "server/setup/machine_role.h"
 
@@ -75,12 +76,11 @@ static enum errc probe(const struct endpoint *endpoint, const char *ca, struct e
 }
 
 /* Returns the file of authorities with which this command itself would reach the API, or NULL. */
-static const char *usual_authority(const struct cli *cli, struct aws_profile *profile) {
+static const char *usual_authority(const struct cli *cli) {
     const struct config *config = cli->server.config;
 
     if (config == NULL) {
-        return aws_profile_read(NULL, profile, NULL) == OK && profile->ca[0] != '\0' ? profile->ca
-                                                                                     : NULL;
+        return signed_client_ca();
     }
     return config->api_cert[0] != '\0' && tls_verify(config->peer_ca, config->api_cert, NULL) == OK
                ? config->peer_ca
@@ -94,7 +94,6 @@ static enum errc find_authorities(struct cli *cli, struct machine_invitation *in
     const struct endpoints *endpoints = &invitation->endpoints;
     const struct endpoint *first = endpoints->all;
     const char *ca = arg_text(cli, "ca");
-    struct aws_profile profile;
     struct err why;
 
     while (first < endpoints->all + endpoints->n && strncasecmp(first->url, "https:", 6) != 0) {
@@ -103,7 +102,7 @@ static enum errc find_authorities(struct cli *cli, struct machine_invitation *in
     if (first == endpoints->all + endpoints->n || (ca == NULL && probe(first, NULL, &why) == OK)) {
         return OK;
     }
-    ca = ca != NULL ? ca : usual_authority(cli, &profile);
+    ca = ca != NULL ? ca : usual_authority(cli);
     if (ca != NULL && tls_file_read(ca, &invitation->authorities, &why) != OK) {
         return err_set(err, why.code,
                        "the authority cannot be pinned: %.600s. Use --ca with a file that has only "

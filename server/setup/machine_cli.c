@@ -232,22 +232,42 @@ static enum errc systemctl(const char *verb, struct err *err) {
                          verb, why.message);
 }
 
+static json_t *describe(const struct enrolment *enrolment) {
+    const struct pki_certificate *certificate = enrolment_certificate(enrolment);
+    json_t *status = MEMBERS("name", enrolment->name.name, "arn", enrolment->arn, "role_arn",
+                             enrolment->role_arn, "serial", certificate->serial_hex);
+
+    member_set(status, "renewal_due_ms", json_integer(enrolment_due_ms(enrolment)));
+    member_set(status, "expires_ms", json_integer(certificate->not_after_ms));
+    return status;
+}
+
+static void print_if_json(struct cli *cli, const struct enrolment *enrolment) {
+    AUTO(json_text_release) json_t *status = describe(enrolment);
+
+    if (cli->is_json) {
+        out_json(cli, status);
+    }
+}
+
 /* The agent uses only the default folder. A running agent is restarted, because it has the
  * endpoints and credentials of the former identity. */
 static enum errc start_agent(const struct cli *cli, struct err *err) {
     if (!arg_on(cli, "start") || strcmp(folder_of(cli), MACHINE_FOLDER) != 0 ||
         access("/run/systemd/system", F_OK) != 0 ||
         access("/lib/systemd/system/" AGENT_SOCKET, F_OK) != 0) {
-        print(stdout, "Commands renew the certificate when they use it. If they run rarely, also "
-                      "run this every hour: redoubt machine renew --if-due\n");
+        print(cli_notes(cli),
+              "Commands renew the certificate when they use it. If they run rarely, also "
+              "run this every hour: redoubt machine renew --if-due\n");
         return OK;
     }
     enum errc code = systemctl("enable", err);
 
     code = code == OK ? systemctl("restart", err) : code;
     if (code == OK) {
-        print(stdout, "Started redoubt-agent, which serves secrets to systemd and renews the "
-                      "certificate.\n");
+        print(cli_notes(cli),
+              "Started redoubt-agent, which serves secrets to systemd and renews the "
+              "certificate.\n");
     }
     return code;
 }
@@ -274,13 +294,14 @@ static enum errc enrol(const struct cli *cli, struct err *err) {
     return code;
 }
 
-static bool is_enrolled(const struct cli *cli) {
+static bool is_enrolled(struct cli *cli) {
     AUTO(enrolment_fini) struct enrolment enrolment;
     struct err ignored;
     const bool is_read = read_identity(cli, &enrolment, &ignored) == OK;
 
     if (is_read) {
-        print(stdout, "This machine is enrolled as %s already.\n", enrolment.name.name);
+        print(cli_notes(cli), "This machine is enrolled as %s already.\n", enrolment.name.name);
+        print_if_json(cli, &enrolment);
     }
     return is_read;
 }
@@ -300,8 +321,9 @@ static enum errc run_enrol(struct cli *cli, struct err *err) {
 
     code = read_identity(cli, &enrolment, err);
     if (code == OK) {
-        print(stdout, "This machine is enrolled as %s, with the role %s.\n", enrolment.name.name,
-              enrolment.role_arn);
+        print(cli_notes(cli), "This machine is enrolled as %s, with the role %s.\n",
+              enrolment.name.name, enrolment.role_arn);
+        print_if_json(cli, &enrolment);
         code = start_agent(cli, err);
     }
     return code == OK ? check_first_session(&enrolment, err) : code;
@@ -320,17 +342,6 @@ static enum errc check_enrol(struct cli *cli, struct err *err) {
 }
 
 /* --- machine status --- */
-
-static json_t *describe(const struct enrolment *enrolment) {
-    const struct pki_certificate *certificate = enrolment_certificate(enrolment);
-    json_t *status = MEMBERS("name", enrolment->name.name, "arn", enrolment->arn, "role_arn",
-                             enrolment->role_arn, "serial", certificate->serial_hex);
-
-    member_set(status, "renewal_due_ms", json_integer(enrolment_due_ms(enrolment)));
-    member_set(status, "expires_ms", json_integer(certificate->not_after_ms));
-    member_set(status, "endpoints", json_array());
-    return status;
-}
 
 /* Asks the endpoint for a session, and adds its row. Returns true if the machine got one. */
 static bool check_endpoint(const struct enrolment *enrolment, size_t at, json_t *rows) {
@@ -361,6 +372,7 @@ static enum errc run_status(struct cli *cli, struct err *err) {
     }
     AUTO(json_text_release) json_t *status = describe(&enrolment);
 
+    member_set(status, "endpoints", json_array());
     for (size_t i = 0; i < enrolment.endpoints->n; i++) {
         n_working += check_endpoint(&enrolment, i, member_get(status, "endpoints")) ? 1 : 0;
     }
@@ -389,12 +401,14 @@ static enum errc run_renew(struct cli *cli, struct err *err) {
     }
     if (arg_on(cli, "if-due") && world_wall_ms(world_system()) < enrolment_due_ms(&enrolment)) {
         machine_repeat_report(&enrolment, 0, NULL);
+        print_if_json(cli, &enrolment);
         return OK;
     }
     code = machine_renew(&enrolment, err);
     if (code == OK) {
+        print_if_json(cli, &enrolment);
         iso_time(enrolment_certificate(&enrolment)->not_after_ms, expires);
-        print(stdout, "%s has a new key, and a certificate that is valid until %s.\n",
+        print(cli_notes(cli), "%s has a new key, and a certificate that is valid until %s.\n",
               enrolment.name.name, expires);
     }
     return code;
@@ -435,7 +449,7 @@ const struct command machine_commands[] = {
      .args = ARGS(
          OPT_DIR, OPT_SWITCH("replace", "Give up the identity that this machine has", .group = 1),
          OPT_SWITCH("if-missing", "Succeed if this machine is enrolled already", .group = 1),
-         OPT_SWITCH("start", "Do not start redoubt-agent", .initial = "yes"),
+         OPT_SWITCH("start", "Do not start redoubt-agent", .initial = "yes"), OPT_JSON,
          OPERAND(ARG_TEXT, "invitation", "INVITATION", "", IS_OPTIONAL, IS_REPEATED, IS_HIDDEN)),
      .example = "< invitation.txt",
      .check = check_enrol,
@@ -450,7 +464,8 @@ const struct command machine_commands[] = {
     {.words = "machine renew",
      .summary = "Replace this machine's key and certificate",
      .args = ARGS(OPT_DIR,
-                  OPT_SWITCH("if-due", "Only if a third of the certificate's lifetime has passed")),
+                  OPT_SWITCH("if-due", "Only if a third of the certificate's lifetime has passed"),
+                  OPT_JSON),
      .example = "--if-due",
      .run = run_renew},
     {.words = "machine credentials",

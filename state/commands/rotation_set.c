@@ -2,6 +2,7 @@
  * version under AWSPENDING, which the rotation function fills; or, not immediately, of a test with
  * a copy of the current value. docs/reference/aws.md 3.14.1, 3.14.4. */
 #include "state/commands/apply.h"
+#include "state/commands/groups/group_changes.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/rotation.h"
@@ -207,6 +208,22 @@ static bool resume_paused(struct txn *txn, const struct apply_context *context,
     return true;
 }
 
+/* Only the schedule of the attempts changes, so the secret gets no new revision. */
+static void retry_now(struct txn *txn, const struct apply_context *context,
+                      const Redoubt__RotationSet *set, Redoubt__Secret *secret,
+                      Redoubt__Result *result) {
+    const Redoubt__RotationRun *run = rotation_run(secret);
+
+    if (run == NULL || run->failures == 0) {
+        refuse(result, ERR_INVALID_REQUEST, "The secret has no failing rotation.");
+        return;
+    }
+    FIELD_SET(secret->rotation_work, due_ms, set->now_ms);
+    secret_store(txn, context, set->ref->account, secret);
+    result_set_secret(result, secret);
+    text_set(&result->version_id, run->token);
+}
+
 void rotation_set_apply(struct txn *txn, const struct apply_context *context,
                         const Redoubt__RotationSet *set, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
@@ -217,6 +234,10 @@ void rotation_set_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     secret = secret_find_writable(txn, set->ref, result);
+    if (secret != NULL && set->retries && context->level >= LEVEL_OF_ROTATION_RETRIES) {
+        retry_now(txn, context, set, secret, result);
+        return;
+    }
     if (secret == NULL || runner_is_missing(set, secret, result) ||
         resume_paused(txn, context, set, secret, result) ||
         answer_unfinished(set, secret, result)) {

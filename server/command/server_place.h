@@ -1,6 +1,6 @@
 /* The addresses at which a node can be reached, derived from its configuration. */
-#ifndef SERVER_CLI_SERVER_PLACE_H
-#define SERVER_CLI_SERVER_PLACE_H
+#ifndef SERVER_COMMAND_SERVER_PLACE_H
+#define SERVER_COMMAND_SERVER_PLACE_H
 
 #include "server/config/config.h"
 

@@ -1,4 +1,4 @@
-#include "server/cli/server_place.h"
+#include "server/command/server_place.h"
 
 #include "crypto/tls/tls.h"
 #include "crypto/tls/tls_verify.h"

@@ -1,0 +1,13 @@
+/* Gets a root access key for the API of the local node. Only a user who can read the node's files
+ * or use its admin socket gets one. */
+#ifndef SERVER_COMMAND_NODE_KEY_H
+#define SERVER_COMMAND_NODE_KEY_H
+
+#include "net/aws/aws_key.h"
+#include "server/config/config.h"
+
+/* Sets the empty *ret to the first key in the node's credentials file. Without such a key, the
+ * unsealed node issues a temporary one. The caller must call aws_key_fini, even after an error. */
+MUSTCHECK enum errc node_key_get(const struct config *config, struct aws_key *ret, struct err *err);
+
+#endif
