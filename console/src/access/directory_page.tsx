@@ -8,6 +8,7 @@ import { GrantDialog } from "./grant_dialog";
 import { type Entry, isBuiltIn, type Kind, KINDS, nameOf, policyHref, principalHref } from "./iam";
 import { Listing, ListSearch } from "./listing";
 import { NewManagedPolicy, NewPrincipal } from "./new_entry";
+import { GroupsCell, LastUseCell, PoliciesCell } from "./user_cells";
 
 export const LISTS: readonly ListName[] = ["Users", "Groups", "Roles", "Policies"];
 
@@ -36,6 +37,15 @@ function columnsOf(kind: Kind | undefined): Column<Entry>[] {
       </>
     ),
   };
+  if (kind === "User") {
+    const userOf = (entry: Entry) => ({ kind, name: nameOf(entry) });
+    return [
+      name,
+      { title: "Groups", class: "optional", cell: (entry) => <GroupsCell user={userOf(entry)} /> },
+      { title: "Own policies", class: "optional", cell: (entry) => <PoliciesCell user={userOf(entry)} /> },
+      { title: "Last use of a key", cell: (entry) => <LastUseCell user={userOf(entry)} /> },
+    ];
+  }
   return kind === undefined
     ? [
         name,

@@ -93,8 +93,11 @@ function Members({ group, regions }: { group: GroupReport; regions: readonly Reg
   );
 }
 
+export const takesWrites = (group: GroupReport, regions: readonly RegionReport[]): boolean =>
+  group.writable && (group.acks !== "majority" || group.has_majority === true) && !isDown(group.primary, regions);
+
 function Primary({ group, regions }: { group: GroupReport; regions: readonly RegionReport[] }) {
-  const isWritable = group.writable && (group.acks !== "majority" || group.has_majority === true) && !isDown(group.primary, regions);
+  const isWritable = takesWrites(group, regions);
   return (
     <>
       <p>

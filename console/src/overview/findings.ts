@@ -34,6 +34,14 @@ function pageOf({ kind = "", region }: Problem): Finding["page"] {
   return kind.startsWith("group_") ? { title: "Show groups", href: href(["failover"]) } : undefined;
 }
 
+const CONSEQUENCE = /^(group_member_silent|group_lag|peer_unreachable|replication_lag|replicas_unconfirmed|key_exchange_failing)$/;
+
+/** Leaves out the problems that other regions have only because a region is lost, which is a problem of its own. */
+export function causesOf(problems: readonly Problem[]): Problem[] {
+  const lost = problems.filter(({ kind }) => kind === "region_down").map(({ region }) => region);
+  return problems.filter(({ kind = "", what }) => !CONSEQUENCE.test(kind) || !what.split(/[^\w-]/).some((word) => lost.includes(word)));
+}
+
 /** Merges findings that have the same text, and keeps their order. */
 export function mergeFindings(problems: readonly Problem[], regions: readonly RegionView[]): Finding[] {
   const merged = new Map<string, Finding>();

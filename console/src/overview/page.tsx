@@ -87,8 +87,8 @@ export function OverviewPage() {
       {status?.dev === true && mayInjectFaults === true && <DemoPanel />}
       <OtherRegionNotice via={via} />
       {whole.error !== null && <NoVerdict error={whole.error} answeredMs={whole.value?.answeredMs} retry={retry} />}
-      {whole.error === null && isCurrent && views && <Losses {...views} />}
       {whole.error === null && (isCurrent && views ? <Verdict {...views} /> : <Checking />)}
+      {whole.error === null && isCurrent && views && <Losses {...views} />}
       {views && <Deployment {...views} via={via} isCurrent={isCurrent} />}
       {status === undefined && whole.error === null && <Loading lines={6} />}
     </>

@@ -1,10 +1,11 @@
 // The verdict at the top of the page: healthy, or the problems with their fixes.
 import type { ComponentChildren } from "preact";
 import { Button, CopyButton, LinkButton, listOf, messageOf, plural, Status as StatusIcon, Time, type Tone, TONE_ICONS } from "../design";
-import { type Finding, mergeFindings, splitFix } from "./findings";
+import { groupsOf, takesWrites } from "../failover/summary";
+import { causesOf, type Finding, mergeFindings, splitFix } from "./findings";
 import type { LinkView } from "./links";
 import type { RegionView } from "./model";
-import type { Status } from "./status";
+import { reportsOf, type Status } from "./status";
 
 const PROBLEMS_UNFOLDED = 4;
 
@@ -83,6 +84,27 @@ function Folded({ title, children }: { title: string; children: ComponentChildre
   );
 }
 
+/** After the loss of a site, the first question is whether clients can still write. */
+function outageHeadline(status: Status, problems: readonly Finding[]): BannerProps | undefined {
+  const reports = reportsOf(status);
+  const lost = status.problems.filter(({ kind }) => kind === "region_down").map(({ region }) => region);
+  const groups = groupsOf(reports);
+  if (lost.length === 0 || groups.length === 0) {
+    return undefined;
+  }
+  const stopped = groups.filter((group) => !takesWrites(group, reports)).map(({ name }) => name);
+  const moves = groups
+    .filter((group) => lost.includes(group.former_primary ?? "") && takesWrites(group, reports))
+    .map(({ name, primary = "" }) => `${name} has failed over to ${primary}. `);
+  const writes = stopped.length > 0 ? `No writes in ${listOf(stopped)}` : "Every failover group takes writes";
+  const isContained = stopped.length === 0 && problems.filter(({ isUrgent }) => isUrgent).length <= lost.length;
+  return {
+    tone: isContained ? "warn" : "bad",
+    title: `${writes}, ${stopped.length > 0 ? "and" : "but"} ${listOf(lost)} ${lost.length > 1 ? "are" : "is"} down`,
+    about: `${moves.join("")}Secrets outside the groups cannot be written if their primary is down.`,
+  };
+}
+
 function headline(status: Status, problems: readonly Finding[], regions: readonly RegionView[], links: readonly LinkView[]): BannerProps {
   const total = problems.length + (status.problems_omitted ?? 0);
   const urgent = problems.filter(({ isUrgent }) => isUrgent).length;
@@ -105,11 +127,11 @@ function headline(status: Status, problems: readonly Finding[], regions: readonl
 }
 
 export function Verdict({ status, regions, links }: { status: Status; regions: readonly RegionView[]; links: readonly LinkView[] }) {
-  const problems = mergeFindings(status.problems, regions);
+  const problems = mergeFindings(causesOf(status.problems), regions);
   const notices = mergeFindings(status.notices ?? [], regions);
   const rest = problems.slice(PROBLEMS_UNFOLDED);
   return (
-    <Banner {...headline(status, problems, regions, links)}>
+    <Banner {...(outageHeadline(status, problems) ?? headline(status, problems, regions, links))}>
       {problems.length > 0 && <Findings findings={problems.slice(0, PROBLEMS_UNFOLDED)} />}
       {rest.length > 0 && (
         <Folded title={plural(rest.length, "more problem")}>

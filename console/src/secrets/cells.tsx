@@ -48,6 +48,11 @@ export function NameCell({ entry }: { entry: Entry }) {
           Deleted <Time seconds={entry.DeletedDate} />
         </Badge>
       )}
+      {troubles === "" && entry.Description !== undefined && (
+        <small class="muted clip" title={entry.Description}>
+          <bdi>{entry.Description}</bdi>
+        </small>
+      )}
       <span class="secret-tags optional" hidden={tags.length === 0}>
         {tags.slice(0, TAGS_SHOWN).map((tag) => (
           <a key={tag} href={listHref({ tag })} title={`Show the secrets with the tag ${tag}`}>
@@ -65,11 +70,6 @@ export function NameCell({ entry }: { entry: Entry }) {
       {troubles !== "" && (
         <small class="problem" title={troubles}>
           {troubles}
-        </small>
-      )}
-      {troubles === "" && entry.Description !== undefined && (
-        <small class="muted clip">
-          <bdi>{entry.Description}</bdi>
         </small>
       )}
     </div>
@@ -101,7 +101,10 @@ function ReplicaState({ replica: { Region, Status: status }, name }: { replica: 
 }
 
 export function RegionsCell({ entry, region }: { entry: Entry; region: string }) {
-  const replicas = replicasOf(entry);
+  const all = replicasOf(entry);
+  // All secrets of a group have the same regions, so the group's name stands for the members that are in sync.
+  const isRoutine = entry.FailoverGroup !== undefined && all.length > 0 && all.every(({ Status: status }) => status === "InSync");
+  const replicas = isRoutine ? [] : all;
   const more = replicas.slice(REPLICAS_SHOWN);
   if (isReplica(entry, region)) {
     return (
@@ -115,6 +118,11 @@ export function RegionsCell({ entry, region }: { entry: Entry; region: string })
       {replicas.slice(0, REPLICAS_SHOWN).map((replica) => (
         <ReplicaState key={replica.Region} replica={replica} name={entry.Name} />
       ))}
+      {isRoutine && (
+        <Status tone="good" title={all.map(({ Region }) => Region).join(", ")}>
+          In sync
+        </Status>
+      )}
       {more.length > 0 && (
         <span class="muted" title={more.map((replica) => `${replica.Region}: ${replica.Status}`).join("\n")}>
           +{more.length}
@@ -131,7 +139,7 @@ export function RegionsCell({ entry, region }: { entry: Entry; region: string })
         </Badge>
       )}
       {entry.ReplicasHidden === true && <Status>Replicated, state unknown</Status>}
-      {replicas.length === 0 && entry.PrimaryRegion === undefined && <span class="muted">Not replicated</span>}
+      {all.length === 0 && entry.PrimaryRegion === undefined && <span class="muted">Not replicated</span>}
     </div>
   );
 }

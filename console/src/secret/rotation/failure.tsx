@@ -63,11 +63,37 @@ function Abandon({ secret, isWritable, onChange }: Omit<Props, "rotation">) {
   );
 }
 
+function TryAgain({ secret, isWritable, onChange }: Omit<Props, "rotation">) {
+  const call = useCall();
+  const may = useMay("redoubt:RunRotation");
+  const { confirm, dialog } = useConfirm(onChange);
+  const retry = () =>
+    confirm({
+      title: "Try again now?",
+      effect: "The next attempt begins at once, with the same new version.",
+      label: "Try again",
+      done: "The attempt has begun.",
+      act: () => call("redoubt.RunRotation", { secret: secret.ARN, how: "retry" }),
+    });
+  return (
+    <>
+      {may === true && isWritable && <Button onClick={retry}>Try again</Button>}
+      {dialog}
+    </>
+  );
+}
+
 function FailingRun({ run, rotation, ...props }: Props & { run: Run }) {
   const { step, cause } = failureOf(run);
   const isRetrying = rotation.due_ms === undefined || rotation.due_ms <= Date.now();
+  const actions = (
+    <>
+      <TryAgain {...props} />
+      <Abandon {...props} />
+    </>
+  );
   return (
-    <Card title="The rotation is failing" about="Each attempt begins again with the first step." actions={<Abandon {...props} />}>
+    <Card title="The rotation is failing" about="Each attempt begins again with the first step." actions={actions}>
       {step !== undefined && <Steps failed={step} />}
       <Notice tone="bad" title={cause}>
         {ADVICE.get(step ?? "")}

@@ -347,3 +347,9 @@ slowTest("a change shows in a region that copies the identities", { regions: {} 
   await finish(page, "Grant");
   await page.getByRole("link", { name: "Read secrets that begin with team/" }).waitFor();
 });
+
+test("the list of users shows their groups and policies", async (t) => {
+  const page = await t.signIn({ route: "access/users" });
+  await page.getByRole("row", { name: /^alice developers, payments-team None / }).waitFor();
+  await page.getByRole("row", { name: /^carol None AdministratorAccess / }).waitFor();
+});

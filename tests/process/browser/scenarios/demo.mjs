@@ -78,6 +78,10 @@ slowTest("the picture of the README", { regions: PLAIN_DEV }, async (t) => {
   await page.waitForTimeout(7000); // only the look of the timeline depends on this
   await verify(page);
   await page.getByRole("region", { name: "Failover groups" }).getByText(`from ${EUROPE} after an automatic failover`).waitFor();
+  const verdict = page.getByRole("region", { name: "Health" });
+  await verdict.getByRole("heading", { name: `Every failover group takes writes, but ${EUROPE} is down` }).waitFor();
+  assert.match(await verdict.innerText(), /has failed over to /);
+  assert.doesNotMatch(await verdict.innerText(), /does not answer the primary|cannot reach/);
   await page.mouse.move(0, 0);
   const diagram = await page.getByRole("region", { name: "Regions", exact: true }).boundingBox();
   await page.setViewportSize({ width: 1440, height: Math.ceil(diagram.y + diagram.height + 15) });

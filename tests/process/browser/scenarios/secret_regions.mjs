@@ -210,7 +210,7 @@ slowTest("a rotation is set up, keeps its schedule, and changes only after a con
   await confirms(page, turnOff, "Turn off", async () => (await secret.describe()).RotationEnabled);
 });
 
-slowTest("a failing rotation is abandoned after the name is typed", async (t) => {
+slowTest("a failing rotation is tried again, and abandoned after the name is typed", async (t) => {
   const secret = await create(t);
   await t.api.secrets("RotateSecret", {
     SecretId: secret.SecretId,
@@ -218,6 +218,9 @@ slowTest("a failing rotation is abandoned after the name is typed", async (t) =>
     RotationRules: { AutomaticallyAfterDays: 9 },
   });
   const page = await t.signIn({ route: routeOf(secret.name, "rotation") });
+  await button(page, "Try again").click();
+  await button(page.getByRole("dialog"), "Try again").click();
+  await page.getByText("The attempt has begun.").waitFor();
   await button(page, "Abandon").click();
   assert.equal(await button(page.getByRole("dialog"), "Abandon").isEnabled(), false);
   await page.keyboard.type(`${secret.name}\n`);
