@@ -49,7 +49,7 @@ class Watch:
 
     def __init__(self, prometheus, job):
         self.prometheus, self.job, self.nodes = prometheus, job, {}
-        self.fired, self.resolved = set(), set()
+        self.fired, self.resolved, self.moments = set(), set(), {}
         self.ignored = "RedoubtDataAtRisk"  # most stories have a secret without a replica
 
     def scrape(self, cluster, *more):
@@ -93,6 +93,10 @@ class Watch:
         """Waits until these alerts fire, whatever else does. A short alert may end before the others of its fault have begun."""
         eventually(lambda: set(alerts) <= {self.name(alert) for alert in self.prometheus.firing(self.job)}, PATIENCE, 0.5, str(alerts))
         self.fired |= {"Redoubt" + alert.split()[0] for alert in alerts}
+
+    def remember(self, moment):
+        """Keeps the time and the firing alerts for a test that runs after the stories."""
+        self.moments[moment] = time.time(), self.prometheus.firing(self.job)
 
 
 def restart(cluster, node, **how):
@@ -394,6 +398,24 @@ def a_failover_group_loses_its_majority(watch):
         watch.expect_among(f"GroupMajorityAtRisk {heir}")
         restart(cluster, third)
         watch.expect_among(f"GroupWithoutMajority {heir}", f"GroupMemberRecovering {heir}")
+        cluster.start(lost)
+        watch.expect()
+
+
+@story
+def a_site_is_lost(watch):
+    """The primary of an automatic group is killed after a backup. The others fail over, and take a write."""
+    with Cluster() as cluster:
+        lost, heir, third = groups.EUROPE, groups.EAST, groups.WEST
+        backups.configure(cluster, lost, target=cluster.folder)
+        groups.create(cluster.start(), regions=(lost, heir, third), options=("--acks", "majority", "--automatic", "--prefer", heir))
+        watch.begin(cluster)
+        eventually(lambda: watch.prometheus.now(f'redoubt_backup_last_success_timestamp_seconds{{job="{watch.job}"}} > 0'), PATIENCE, 0.5, "a backup")
+        cluster.kill(lost)
+        watch.expect_among(f"GroupFailedOver {heir}")
+        cluster.client(heir, retries=5).create_secret(Name=groups.PREFIX + "db", SecretString="value")
+        watch.expect_among(f"RegionDown {lost}", f"NodeDown {lost}", f"GroupLag {heir}", f"GroupMemberAbsent {heir}", f"GroupMajorityAtRisk {heir}")
+        watch.remember("lost")
         cluster.start(lost)
         watch.expect()
 

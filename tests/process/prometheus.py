@@ -1,4 +1,5 @@
 """Debian's Prometheus, unpacked and on loopback, with the files of packaging/monitoring. Its durations are shortened, and nothing else."""
+import contextlib
 import json
 import pathlib
 import re
@@ -96,3 +97,25 @@ class Prometheus:
     def firing(self, job):
         """With their labels and annotations. `job` "": those that have none."""
         return [alert for alert in self.ask("alerts")["alerts"] if alert["state"] == "firing" and alert["labels"].get("job", "") == job]
+
+
+@contextlib.contextmanager
+def alertmanager(folder):
+    """Runs Debian's Alertmanager with the shipped example, and yields the URL of its alerts."""
+    try:
+        program = find_sources("usr/bin/prometheus-alertmanager", "prometheus-alertmanager")
+    except LookupError as error:
+        lacks(f"Alertmanager: {error}")
+    port = free_base_port(1)
+    command = [program, f"--config.file={SHIPPED / 'alertmanager.yml'}", f"--storage.path={folder}", f"--web.listen-address=127.0.0.1:{port}"]
+    with open(folder / "log", "wb") as log, subprocess.Popen([*command, "--cluster.listen-address="], stdout=log, stderr=log) as process:
+        def is_ready():
+            assert process.poll() is None, (folder / "log").read_text()
+            with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/-/ready", timeout=30):
+                return True
+        try:
+            eventually(is_ready, START_SECONDS, 0.1, "Alertmanager")
+            yield f"http://127.0.0.1:{port}/api/v2/alerts"
+        finally:
+            process.kill()
+            release_ports(port)

@@ -8,14 +8,16 @@ import re
 import subprocess
 import time
 import types
+import urllib.request
 
 import pytest
 
 import backups
+import groups
 import page
 from alert_faults import EAST, PATIENCE, STORIES, WEST, Watch, transfer
 from cluster import BINARY, Cluster, eventually, wait_in_sync
-from prometheus import LONGEST, SHIPPED, Prometheus, find_prometheus
+from prometheus import LONGEST, SHIPPED, Prometheus, alertmanager, find_prometheus
 
 DOCS = SHIPPED.parents[1] / "docs"
 PAGE = (DOCS / "monitoring.md").read_text()
@@ -42,6 +44,13 @@ def test_the_page_lists_each_alert_as_it_is():
         assert re.search(r"summary: \S.*\.\n +description: \S.*\.$", rule), name
         return name, re.search(r"severity: (warning|critical)\n", rule)[1], "".join(re.findall(r"\bfor: (\w+)", rule))
     assert re.findall(r"(?m)^\| `(Redoubt\w+)` \| (\w+) \| ?(\w*) \|", PAGE) == [row(*alert) for alert in ALERTS.items()]
+
+
+def test_each_alert_links_to_its_cure():
+    for name, rule in ALERTS.items():
+        file, anchor = re.search(r"runbook: docs/(\S+\.md)#(\S+)\n", rule).groups()
+        headings = re.findall(r"(?m)^#+ (.*)", (DOCS / file).read_text())
+        assert anchor in {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}, name
 
 
 def test_every_metric_exists():
@@ -287,6 +296,36 @@ def test_every_query_of_the_dashboard_has_data(live):
         assert set(re.findall(r"{{(\w+)}}", legend)) <= set(found[0]["metric"]), title
         for series in live.prometheus.ever(fill(query, **one_region)):
             assert series["metric"].get("region", WEST) == WEST and series["metric"].get("instance", min(west)) in west, title
+
+
+def test_the_top_row_with_a_lost_site(live):
+    live.ends["a_site_is_lost"].result()
+    moment, _ = live.watches["a_site_is_lost"].moments["lost"]
+    variables = choose(live.prometheus, job="a_site_is_lost")
+
+    def panel(title):
+        query = next(query for name, query, _ in QUERIES if name == title)
+        found = live.prometheus.ask("query", query=fill(query, **variables), time=moment)["result"]
+        return [(series["metric"], float(series["value"][1])) for series in found]
+    assert [labels["region"] for labels, _ in panel("Primary") if labels["group"] == groups.GROUP] == [EAST]
+    assert max(lag for labels, lag in panel("Replication lag") if labels["region"] == EAST) >= LONGEST
+    assert [labels["region"] for labels, _ in panel("Last backup")] == [groups.EUROPE]
+
+
+def test_a_lost_site_sends_one_notification(live, tmp_path):
+    live.ends["a_site_is_lost"].result()
+    _, firing = live.watches["a_site_is_lost"].moments["lost"]
+    elsewhere = {"alertname": "RedoubtPeerUnreachable", "job": "a_site_is_lost", "region": EAST, "peer": WEST, "site": WEST}
+    body = json.dumps([{"labels": labels} for labels in [*(alert["labels"] for alert in firing), elsewhere]]).encode()
+    with alertmanager(tmp_path) as url:
+        urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": "application/json"}), timeout=30).close()
+
+        def notified():
+            with urllib.request.urlopen(url + "?inhibited=false", timeout=30) as answer:
+                return {(alert["labels"]["alertname"], alert["labels"].get("site")) for alert in json.load(answer)}
+        assert len(firing) >= 5
+        expected = {("RedoubtRegionDown", groups.EUROPE), ("RedoubtPeerUnreachable", WEST)}
+        eventually(lambda: notified() - {("RedoubtGroupFailedOver", None), ("RedoubtDataAtRisk", None)} == expected, 30, 0.2, "the inhibitions")
 
 
 # ---- The page ----

@@ -3,6 +3,7 @@
 # Every alert names its "region", and an alert about replication names the other region as "peer". A job is one deployment.
 # "critical" means that clients fail or data are at risk now. "warning" can wait for working hours.
 # The annotation "problems" names the kinds of problem under which `redoubt status --json` reports the same failure.
+# The annotation "runbook" names the place in the manual that has the cure. The label "site" serves the inhibit rules of alertmanager.yml.
 # Thresholds in minutes are written as N * 60, those in days as N * 86400.
 groups:
   - name: redoubt
@@ -98,6 +99,7 @@ groups:
         for: 1m
         labels:
           severity: critical
+          site: "{{ $labels.region }}"
         annotations:
           problems: region_down no_leader
           summary: Region {{ $labels.region }} has no leader, or no node that is ready.
@@ -140,7 +142,7 @@ groups:
         annotations:
           problems: requests_failing
           summary: Region {{ $labels.region }} answers {{ $value | humanizePercentage }} of its requests with a 5xx.
-          description: The label "reason" of redoubt_requests_unserved_total names the cause. `redoubt status` suggests a fix.
+          description: Run `redoubt status` for the cause. The log events request.unavailable and request.failed have the details.
 
       - alert: RedoubtLevelBehind
         expr: |
@@ -312,6 +314,7 @@ groups:
         for: 5m
         labels:
           severity: warning
+          site: "{{ $labels.peer }}"
         annotations:
           problems: peer_unreachable
           summary: Region {{ $labels.region }} cannot replicate to {{ $labels.peer }}.
@@ -340,6 +343,7 @@ groups:
         for: 5m
         labels:
           severity: critical
+          site: "{{ $labels.peer }}"
         annotations:
           problems: replication_lag
           summary: Replicas in {{ $labels.peer }} are {{ $value | humanizeDuration }} behind {{ $labels.region }}.
@@ -379,6 +383,7 @@ groups:
         for: 30m
         labels:
           severity: warning
+          site: "{{ $labels.peer }}"
         annotations:
           problems: replicas_unconfirmed
           summary: Region {{ $labels.region }} has not verified its replicas in {{ $labels.peer }} since a restart or a restore.
@@ -486,6 +491,7 @@ groups:
         for: 5m
         labels:
           severity: warning
+          site: "{{ $labels.peer }}"
         annotations:
           problems: key_exchange_failing
           summary: Region {{ $labels.region }} cannot exchange multi-Region KMS keys with {{ $labels.peer }}.
