@@ -217,11 +217,11 @@ bool op_markdown_end(FILE *out, struct buf *page) {
 static void write_operation(struct buf *out, const struct op *op) {
     buf_printf(out, "\n## %s\n\n%s.\n\n", op->name, op->summary);
     if (op->is_watch) {
-        buf_append_str(
-            out, "* Action: none of its own; see [the change feed](change-feed.md#permissions)\n");
+        buf_append_str(out, "* Action: none of its own; see [the change "
+                            "feed](reference/change-feed.md#permissions)\n");
     } else if (strcmp(op->name, "BrowseSecrets") == 0) {
         buf_append_str(out, "* Action: `secretsmanager:ListSecrets`, or `redoubt:BrowseSecrets` on "
-                            "each secret; see [browsing secrets](browse.md)\n");
+                            "each secret; see [browsing secrets](reference/browse.md)\n");
     } else {
         buf_printf(out, "* Action: `%s`, on %s\n", op->iam_action, resource(op));
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures BrowseSecrets (docs/browse.md) among many secrets, beside fetching the same secrets with ListSecrets.
+"""Measures BrowseSecrets (docs/reference/browse.md) among many secrets, beside fetching the same secrets with ListSecrets.
 
 Every secret has a replica, which is the expensive case, and a folder has 100 secrets. Each figure is the median of five requests. CPU is the
 node's own time, and memory is the growth of its resident memory over all requests.

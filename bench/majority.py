@@ -4,7 +4,7 @@
     sudo bench/majority.py [--parts writes reads loss failures identities restarts] [--stores majority one etcd] [--seed N]
 
 Each region is one node in a network namespace. Real packets between the namespaces are delayed and lost by bench/wan.c, for both products alike.
-All servers and clients share this machine's cores and disk. docs/performance.md has the figures.
+All servers and clients share this machine's cores and disk. docs/reference/performance.md has the figures.
 
 writes      Each client waits for its write, and then sends the next one to a random secret.
 reads       One client makes 25 reads, each on a new connection.

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures two sites and a witness, beside two sites and a third full member in the witness's place. docs/performance.md has the figures.
+"""Measures two sites and a witness, beside two sites and a third full member in the witness's place. docs/reference/performance.md has the figures.
 
 Each region is one node. The sites are 2 ms apart, and the third place is 80 ms from both. The nodes delay their own calls, as with `redoubt fault`.
 One client writes at a time. A pause runs from the fault until a write that began after the fault is acknowledged. All servers and clients share this

@@ -1,4 +1,5 @@
-/* The action redoubt:BrowseSecrets, which lets a caller list some secrets (docs/browse.md).
+/* The action redoubt:BrowseSecrets, which lets a caller list some secrets
+ * (docs/reference/browse.md).
  *
  * A policy that was written before the action existed must not come to grant it. So only a policy
  * of the caller's identity grants it, and only by writing out its name (policy_explicit.h).

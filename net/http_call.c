@@ -7,7 +7,6 @@
 
 #include <arpa/inet.h>
 #include <limits.h>
-#include <openssl/x509_vfy.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -297,24 +296,19 @@ static void take_asked(CURL *easy, const char *name, char out[HTTP_ASKED]) {
 /* OpenSSL checks the chain, and libcurl checks the name afterwards. If no error of the chain is
  * recorded, the name was therefore wrong. */
 static const char *distrust_of(CURL *easy) {
-    long result = X509_V_OK;
+    enum { NO_ERROR_MAX = 1 }; /* libcurl reports 0 or 1 then */
+    long result = 0;
 
     (void)curl_easy_getinfo(easy, CURLINFO_PROXY_SSL_VERIFYRESULT, &result);
-    if (result <= X509_V_ERR_UNSPECIFIED) {
+    if (result <= NO_ERROR_MAX) {
         (void)curl_easy_getinfo(easy, CURLINFO_SSL_VERIFYRESULT, &result);
     }
-    switch (result) {
-    case X509_V_OK:
-    case X509_V_ERR_UNSPECIFIED:
-    case X509_V_ERR_HOSTNAME_MISMATCH:
-    case X509_V_ERR_IP_ADDRESS_MISMATCH:
+    if (result <= NO_ERROR_MAX) {
         return "the server's certificate is for another name than the one in the URL";
-    case X509_V_ERR_CERT_HAS_EXPIRED:
-    case X509_V_ERR_CERT_NOT_YET_VALID:
-        return "the server's certificate has expired or is not valid yet";
-    default:
-        return "the server's certificate is not from a trusted CA";
     }
+    return tls_distrust_of(result) == TLS_DISTRUST_TIME
+               ? "the server's certificate has expired or is not valid yet"
+               : "the server's certificate is not from a trusted CA";
 }
 
 /* Returns a fixed sentence for the error. libcurl's detailed message is not used, because it may

@@ -1,4 +1,4 @@
-/* The table of held secrets and failed links in `redoubt dev --test` (docs/test-mode.md).
+/* The table of held secrets and failed links in `redoubt dev --test` (docs/reference/test-mode.md).
  *
  * The table is part of the memory that the dev process shares with its nodes (test_controls.h).
  * Only the main thread of the dev process changes it. Any thread of a node may read it without a

@@ -1,5 +1,6 @@
 /* Keeps the changes of held secrets apart, so that a test can deliver them one at a time ("Holding
- * replication" in docs/test-mode.md). Only a node of `redoubt dev --test` has such a list.
+ * replication" in docs/reference/test-mode.md). Only a node of `redoubt dev --test` has such a
+ * list.
  *
  * The outbox knows only a secret's latest state. So the leader keeps a view of the store for each
  * change of a held secret, and a step sends the item that this view yields. The replica cannot tell

@@ -51,10 +51,8 @@ struct work {
     struct view *view;        /* owned */
     bool takes_parts;         /* the region knows them */
     bool keeps_overwritten;   /* the region is at LEVEL_OF_OVERWRITTEN */
-    bool is_group;           /* the batch is a failover group's message, and `items` are its page */
-    bool takes_epochs;       /* the region is at LEVEL_OF_GROUPS */
-    bool takes_replica_keys; /* the region is at LEVEL_OF_REPLICA_KEYS */
-    bool takes_abridged;     /* the region is at LEVEL_OF_ABRIDGED_ITEMS */
+    bool is_group; /* the batch is a failover group's message, and `items` are its page */
+    unsigned region_level;
     Redoubt__InboundItem *items;
     Redoubt__InboundItem **item_ptrs;
     struct sealed_values *sealed;  /* one an item */
@@ -505,7 +503,7 @@ static enum errc take_group_item(struct work *work, size_t at, struct err *err) 
     if (code != OK || is_of_key) {
         return code;
     }
-    if (wire->n_older_versions > 0 && work->takes_abridged) {
+    if (wire->n_older_versions > 0 && work->region_level >= LEVEL_OF_ABRIDGED_ITEMS) {
         item->older_versions = wire->older_versions;
         item->n_older_versions = wire->n_older_versions;
     } else if (wire->has_failure) {
@@ -540,7 +538,7 @@ static enum errc take_items(struct work *work, struct err *err) {
         item_identify(&work->items[i], wire, work->context->keeps_names);
         work->items[i].has_is_only_copy = work->items[i].is_only_copy =
             wire->force && work->keeps_overwritten;
-        if (work->takes_epochs && wire->epoch_ms > 0) {
+        if (work->region_level >= LEVEL_OF_GROUPS && wire->epoch_ms > 0) {
             FIELD_SET(&work->items[i], epoch_ms, wire->epoch_ms);
             work->items[i].feeders = wire->feeders;
             work->items[i].n_feeders = wire->n_feeders;
@@ -551,8 +549,8 @@ static enum errc take_items(struct work *work, struct err *err) {
             item_decide(&work->items[i], REDOUBT__VERDICT__VERDICT_REFUSED);
         } else if (is_part(wire) || wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT) {
             code = take_upsert(work, i, err);
-        } else if (wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_READ && work->takes_replica_keys &&
-                   wire->replica_key != NULL) {
+        } else if (wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_READ &&
+                   work->region_level >= LEVEL_OF_REPLICA_KEYS && wire->replica_key != NULL) {
             drop_unknown(work, &wire->replica_key->base);
             work->items[i].replica_key = wire->replica_key;
         }
@@ -710,9 +708,7 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
         *work->context->wants_groups = work->wire->wants_groups && work->context->is_trusted;
     }
     work->keeps_overwritten = region_level >= LEVEL_OF_OVERWRITTEN;
-    work->takes_epochs = region_level >= LEVEL_OF_GROUPS;
-    work->takes_replica_keys = region_level >= LEVEL_OF_REPLICA_KEYS;
-    work->takes_abridged = region_level >= LEVEL_OF_ABRIDGED_ITEMS;
+    work->region_level = region_level;
     work->takes_parts = level >= WIRE_LEVEL_OF_PARTS;
     if (work->wire->group != NULL && region_level >= LEVEL_OF_GROUPS) {
         code = take_group(work, region_level, err);

@@ -1,5 +1,5 @@
 /* Promotes the replicas of a lost region, and reconciles the regions when it has come back
- * (docs/failover.md). Every answer is a page of replication/failover_report.h. */
+ * (docs/promotion.md). Every answer is a page of replication/failover_report.h. */
 #include "api/admin/admin.h"
 #include "api/admin/overwrite_guard.h"
 #include "api/admin/witnesses.h"

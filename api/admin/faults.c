@@ -76,7 +76,7 @@ static enum errc inject_fault(struct task *task) {
 const struct op op_admin_inject_fault = {
     ADMIN_OP(WRITE, "InjectFault", "POST /v1/dev/fault", FOR_ADMINISTRATORS),
     .summary = "Cause a fault in regions that `redoubt dev` runs. `how` takes the words that "
-               "follow `redoubt fault` ([faults.md](faults.md))",
+               "follow `redoubt fault` ([faults.md](reference/faults.md))",
     .in = &in_shape,
     .out = &out_shape,
     .admin.site = RUNS_HERE,

@@ -284,7 +284,7 @@ static enum errc audit_secret_access(struct task *task) {
 const struct op op_admin_audit_secret_access = {
     ADMIN_OP(READ, "AuditSecretAccess", "POST /v1/access/readers", FOR_ADMINISTRATORS),
     .summary = "List the principals that may read the secret with the ARN `secret`, and the "
-               "policies that allow it ([audit.md](audit.md#one-secret))",
+               "policies that allow it ([audit.md](reference/audit.md#one-secret))",
     .in = &in_shape,
     .out = &out_shape,
     .admin.site = RUNS_HERE,

@@ -136,7 +136,7 @@ const struct op op_admin_audit_secret_use = {
     ADMIN_OP(READ, "AuditSecretUse", "POST /v1/audit/secret", FOR_ADMINISTRATORS),
     .summary = "Summarize from the region's audit trail who has read the secret with the ARN "
                "`secret`, or with `how` set to `writes`, who has written its versions "
-               "([audit.md](audit.md#one-secret))",
+               "([audit.md](reference/audit.md#one-secret))",
     .in = &in_shape,
     .admin.report = &secret_use_json,
     .admin.site = RUNS_HERE,

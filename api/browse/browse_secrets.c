@@ -1,5 +1,5 @@
-/* BrowseSecrets, the operation behind the console's list (docs/browse.md). The operation is
- * Redoubt's own, but it is signed and routed like a read of Secrets Manager. */
+/* BrowseSecrets, the operation behind the console's list (docs/reference/browse.md). The operation
+ * is Redoubt's own, but it is signed and routed like a read of Secrets Manager. */
 #include "api/browse/browse_scan.h"
 #include "api/operations/next_token.h"
 #include "api/secretsmanager/list_page.h"

@@ -1,5 +1,5 @@
-/* WatchSecrets, the change feed (docs/change-feed.md). The operation is Redoubt's own, but it is
- * signed and routed like a read of Secrets Manager. This file runs one pass of a request
+/* WatchSecrets, the change feed (docs/reference/change-feed.md). The operation is Redoubt's own,
+ * but it is signed and routed like a read of Secrets Manager. This file runs one pass of a request
  * (api/feed/watch_pass.h). */
 #include "api/access/authorize.h"
 #include "api/feed/feed_cursor.h"

@@ -1,5 +1,6 @@
 /* Finds the work that a region has not finished yet, for the verb `wait` of `redoubt dev --test`
- * (docs/test-mode.md). The leader calls these functions with a current view, on any thread. */
+ * (docs/reference/test-mode.md). The leader calls these functions with a current view, on any
+ * thread. */
 #ifndef API_STATUS_PENDING_WORK_H
 #define API_STATUS_PENDING_WORK_H
 

@@ -1,4 +1,4 @@
-/* Parses a bucket's URL, s3://BUCKET[/PREFIX][?PARAMETERS]. docs/backup-targets.md lists the
+/* Parses a bucket's URL, s3://BUCKET[/PREFIX][?PARAMETERS]. docs/reference/backup.md lists the
  * parameters. The functions have no side effects. */
 #ifndef BACKUP_TARGET_S3_PLACE_H
 #define BACKUP_TARGET_S3_PLACE_H

@@ -1,4 +1,4 @@
-"""An instance of `redoubt dev --test`, with a method for each verb of its control API. docs/test-mode.md is the reference of the verbs."""
+"""An instance of `redoubt dev --test`, with a method for each verb of its control API. docs/reference/test-mode.md is the reference of the verbs."""
 import contextlib
 import datetime
 import os

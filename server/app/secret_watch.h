@@ -1,4 +1,4 @@
-/* Follows changes of secrets through the change feed (docs/change-feed.md).
+/* Follows changes of secrets through the change feed (docs/reference/change-feed.md).
  *
  * The watch fails over with its client, and backs off with jitter after errors. It polls instead if
  * the server has no feed or refuses the watch. Once the first event has been returned, every later

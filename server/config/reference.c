@@ -135,9 +135,9 @@ void reference_print_markdown(FILE *out) {
         (void)fprintf(out, "\n## %s\n\n", at->title);
         put_markdown(out, at->text, "");
     }
-    (void)fputs(
-        "\n## Settings\n\n[limits.md](limits.md) explains how quotas and request rates count.\n",
-        out);
+    (void)fputs("\n## Settings\n\n[limits.md](reference/limits.md) explains how quotas and request "
+                "rates count.\n",
+                out);
     for (size_t i = 0; i < settings_len; i++) {
         if (strcmp(section, settings_table[i].section) != 0) {
             section = settings_table[i].section;

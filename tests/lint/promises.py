@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """CI runs every test that docs/guarantees.md or docs/security.md relies on.
 
-The first page names its tests, and security_tests.tsv names those of the second. The argument is the list of CI's tests that suite.cmake writes."""
+A table beside this file names the tests of each page. The argument is the list of CI's tests that suite.cmake writes."""
 import ast
 import pathlib
 import re
@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-TABLE = "tests/lint/security_tests.tsv"
+TABLE, GUARANTEE_TABLE = "tests/lint/security_tests.tsv", "tests/lint/guarantee_tests.tsv"
 OUTSIDE_CI = "tier_all"
 
 
@@ -31,9 +31,11 @@ def why_not_in_ci(root: pathlib.Path, in_ci: set[str], reference: str) -> str | 
     return f"{reference} is marked {OUTSIDE_CI}" if any(OUTSIDE_CI in ast.unparse(mark) for mark in marks) else None
 
 
-def guarantee_tests(page: str) -> list[str]:
-    """Returns the files that the page names. manual.py checks that they have every case that it names."""
-    return [f"process/{name}" for name in re.findall(r"`tests/process/test_(\w+)\.py`", page)]
+def guarantee_claims(page: str) -> list[str]:
+    """Returns the first cells of all tables, and the headings of the sections that have no table."""
+    rows = [row for table in re.findall(r"(?m)(?:^\|.*\n)+", page) for row in table.splitlines()[2:]]
+    plain = [section.partition("\n")[0] for section in page.split("\n## ")[1:] if "\n|" not in section]
+    return [row.removeprefix("| ").partition(" | ")[0] for row in rows] + plain
 
 
 def security_claims(page: str) -> list[str]:
@@ -43,16 +45,13 @@ def security_claims(page: str) -> list[str]:
 
 
 def findings(root: pathlib.Path, in_ci: set[str]) -> Iterator[str]:
-    rows = dict(line.split("\t") for line in (root / TABLE).read_text().splitlines() if not line.startswith("#"))
-    claims = security_claims((root / "docs/security.md").read_text())
-    yield from (f"{TABLE}: no test is listed for {claim!r}" for claim in claims if not any(claim.startswith(row) and rows[row] for row in rows))
-    yield from (f"{TABLE}: docs/security.md has no {row!r}" for row in rows if not any(claim.startswith(row) for claim in claims))
-    relied_on = {"docs/guarantees.md": guarantee_tests((root / "docs/guarantees.md").read_text()),
-                 "docs/security.md": " ".join(rows.values()).split()}
-    for page, references in relied_on.items():
-        if not references:
-            yield f"{page} names no test"
-        yield from (f"{page}: {reason}" for reference in sorted(set(references)) if (reason := why_not_in_ci(root, in_ci, reference)))
+    for page, table, claims_of in (("docs/guarantees.md", GUARANTEE_TABLE, guarantee_claims), ("docs/security.md", TABLE, security_claims)):
+        rows = dict(line.split("\t") for line in (root / table).read_text().splitlines() if not line.startswith("#"))
+        claims = claims_of((root / page).read_text())
+        yield from (f"{table}: no test is listed for {claim!r}" for claim in claims if not any(claim.startswith(row) and rows[row] for row in rows))
+        yield from (f"{table}: {page} has no {row!r}" for row in rows if not any(claim.startswith(row) for claim in claims))
+        references = sorted(set(" ".join(rows.values()).split()))
+        yield from (f"{page}: {reason}" for reference in references if (reason := why_not_in_ci(root, in_ci, reference)))
 
 
 if __name__ == "__main__":

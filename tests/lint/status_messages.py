@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The table of StatusMessages in docs/troubleshooting.md has exactly those that the program can say."""
+"""The table of StatusMessages in docs/reference/troubleshooting.md has exactly those that the program can say."""
 import pathlib
 import re
 import sys
@@ -19,7 +19,7 @@ def said():
 
 
 def documented():
-    page = (ROOT / "docs" / "troubleshooting.md").read_text()
+    page = (ROOT / "docs/reference/troubleshooting.md").read_text()
     rows = page.partition("| StatusMessage |")[2].partition("\n\n")[0].splitlines()[2:]
     return {re.match(r"\| `(.*?)` \| .+ \| .+ \|$", row)[1] for row in rows}
 
@@ -27,9 +27,9 @@ def documented():
 def main():
     there, here = said(), documented()
     for text in sorted(there - here):
-        print(f"missing in docs/troubleshooting.md: {text}", file=sys.stderr)
+        print(f"missing in docs/reference/troubleshooting.md: {text}", file=sys.stderr)
     for text in sorted(here - there):
-        print(f"in docs/troubleshooting.md, but never said: {text}", file=sys.stderr)
+        print(f"in docs/reference/troubleshooting.md, but never said: {text}", file=sys.stderr)
     return 0 if there == here else 1
 
 

@@ -1,12 +1,13 @@
 """promises.py finds each way in which a test behind a promise can leave CI."""
 import pytest
 
-from promises import TABLE, findings
+from promises import GUARANTEE_TABLE, TABLE, findings
 
 MARK = "pytest.mark." + "tier_all"  # written in parts, or CMake would split this file
 IN_CI = {"process/loss", "process/theft", "unit/keys"}
 FILES = {
-    "docs/guarantees.md": "Each cell names its test in `tests/process/test_loss.py`.\n",
+    "docs/guarantees.md": "# Guarantees\n\n## Failures\n\n| failure | result |\n|---|---|\n| A node is lost | nothing |\n",
+    GUARANTEE_TABLE: "A node\tprocess/loss\n",
     "docs/security.md": "# Security\n\n## Attackers\n\n| who | gets |\n|---|---|\n| takes a disk | names |\n\n## Keys\n\n| key | how |\n",
     TABLE: "# A comment.\ntakes a disk\tprocess/theft::test_disk\nKeys\tunit/keys\n",
     "tests/process/test_loss.py": "def test_node(): pass\n",
@@ -36,7 +37,8 @@ def test_a_file_leaves_ci(tmp_path, test):
     ("tests/process/test_theft.py", f"@{MARK}\ndef test_disk(): pass\n", "is marked"),
     ("tests/process/test_theft.py", f"pytestmark = {MARK}\ndef test_disk(): pass\n", "is marked"),
     ("tests/process/test_theft.py", "def test_renamed(): pass\n", "there is no test"),
-    ("docs/guarantees.md", "Nothing is lost.\n", "names no test"),
+    ("docs/guarantees.md", FILES["docs/guarantees.md"] + "| A site is lost | nothing |\n", "no test is listed for 'A site is lost'"),
+    ("docs/guarantees.md", FILES["docs/guarantees.md"] + "\n## Reads\n\nThey are current.\n", "no test is listed for 'Reads'"),
     ("docs/security.md", FILES["docs/security.md"].replace("names |\n", "names |\n| listens | sizes |\n"), "no test is listed for 'listens'"),
     ("docs/security.md", FILES["docs/security.md"].partition("\n## Keys")[0], "has no 'Keys'"),
 ])

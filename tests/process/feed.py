@@ -1,4 +1,4 @@
-"""A client of the change feed (docs/change-feed.md), for tests and benchmarks."""
+"""A client of the change feed (docs/reference/change-feed.md), for tests and benchmarks."""
 import http.client
 import json
 import select

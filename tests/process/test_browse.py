@@ -1,4 +1,4 @@
-"""BrowseSecrets (docs/browse.md): folders, counts, orders and pages, and what each caller may learn."""
+"""BrowseSecrets (docs/reference/browse.md): folders, counts, orders and pages, and what each caller may learn."""
 import collections
 import http.client
 import json

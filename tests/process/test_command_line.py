@@ -1,5 +1,4 @@
-"""What all commands share: the ways to name a server and an identity, --json, and the suggestions. Also `whoami`, `secret rollback` and
-`rotation enable`."""
+"""These tests cover the ways to name a server and an identity, --json, the suggestions, `whoami`, `secret rollback` and `rotation enable`."""
 import http.server
 import json
 import os

@@ -369,8 +369,8 @@ REFERENCE = {
     "ExternalSecretRotationMetadata.Key": (1, 256), "ExternalSecretRotationMetadata.Value": (1, 2048),
     "SortOrder": (None, None), "SortBy": (None, None),
     "Checks": (1, 64), "Checks.Action": (1, 128), "Checks.Resource": (1, 2048),  # docs/access.md
-    "WatchSecrets SecretIdList": (1, 256), "Prefix": (None, 512), "Cursor": (1, 1024), "WaitSeconds": (None, 600),  # docs/change-feed.md
-    "Search": (None, 512), "Tag": (1, 385), "State": (None, None),  # docs/browse.md
+    "WatchSecrets SecretIdList": (1, 256), "Prefix": (None, 512), "Cursor": (1, 1024), "WaitSeconds": (None, 600),  # docs/reference/change-feed.md
+    "Search": (None, 512), "Tag": (1, 385), "State": (None, None),  # docs/reference/browse.md
 }
 ELEMENTS = {"VersionStages": (1, 256), "TagKeys": (1, 128), "RemoveReplicaRegions": (1, 128), "Values": (None, 512),
             "SecretIdList": (1, 2048)}

@@ -1,4 +1,4 @@
-"""docs/faults.md is true: every command of its walk-through is run as it stands there and comes to the output that it shows, and so is every
+"""docs/reference/faults.md is true: every command of its walk-through is run as it stands there and comes to the output that it shows, and so is every
 line of its table and of its timetable."""
 import pathlib
 import re
@@ -11,7 +11,7 @@ from dev import Dev
 from page import Shell, blocks, put_aws_cli, shows, steps
 
 REGIONS = ("us-east-1", "eu-west-1")
-PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "faults.md").read_text()
+PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/reference/faults.md").read_text()
 SECONDS = 60
 LOOKS = ("get-secret-value", "describe-secret")  # asked again until they show what the page says
 

@@ -1,4 +1,4 @@
-"""The change feed, WatchSecrets, and `redoubt secret watch` (docs/change-feed.md)."""
+"""The change feed, WatchSecrets, and `redoubt secret watch` (docs/reference/change-feed.md)."""
 import concurrent.futures
 import contextlib
 import datetime
@@ -602,7 +602,7 @@ def test_the_command_stays_below_the_timeout_of_a_proxy(site):
 
 
 def test_the_example_of_the_manual(site):
-    page = (pathlib.Path(__file__).parents[2] / "docs" / "change-feed.md").read_text()
+    page = (pathlib.Path(__file__).parents[2] / "docs/reference/change-feed.md").read_text()
     site.create("app/db")
     with Command([sys.executable, "-u", "-c", re.search(r"```python\n(.*?)```", page, re.S)[1]], site.cluster.environment()) as running:
         assert running.line() == "read everything"

@@ -16,7 +16,7 @@ from cluster import BINARY, Cluster, eventually
 from dev import state_of
 
 REGION = "us-east-1"
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "import-files.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/import-files.md"
 SECONDS = 20
 SECRET = "kind: Secret\nmetadata: {name: s}\n"
 

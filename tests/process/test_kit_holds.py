@@ -1,4 +1,4 @@
-"""The verb `wait` of `redoubt dev --test`, and the faults hold, step, release and fail (docs/test-mode.md)."""
+"""The verb `wait` of `redoubt dev --test`, and the faults hold, step, release and fail (docs/reference/test-mode.md)."""
 import concurrent.futures
 import json
 import random

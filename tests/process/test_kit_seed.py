@@ -16,7 +16,7 @@ from pytest_redoubt import Redoubt
 from administrator import ask_socket
 from cluster import ACCOUNT, BINARY, Cluster, eventually
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "test-mode.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/test-mode.md"
 EXAMPLE = re.search(r"## Seed\n.*?```yaml\n(.*?)```", PAGE.read_text(), re.S).group(1)
 ALICE = {"AccessKeyId": "AKIAALICE00000000000", "SecretAccessKey": "alice-secret"}
 TWO = ["us-east-1", "eu-west-1"]

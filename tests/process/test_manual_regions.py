@@ -15,6 +15,7 @@ from manual import DOCS, Machines, sections
 
 EAST, THIRD, WEST = REGIONS
 SWITCH_OVER = ("Prepare a switch-over", "Switch over")  # the sections of promotion.md that need three regions
+ELSEWHERE = (*SWITCH_OVER, "Bring back an overwritten secret")  # test_overwritten.py types the last one
 
 
 def value(cluster, region, name="app/db"):
@@ -197,5 +198,5 @@ def test_disasters(two):
         assert value(cluster, EAST, name) == text
     groups.wait_settled(cluster, WEST)
     assert value(cluster, EAST, "grouped/db") == "after the failover"
-    shown = {command for heading, text in runbooks.items() if heading not in SWITCH_OVER for command, _ in page.steps(text)}
+    shown = {command for heading, text in runbooks.items() if heading not in ELSEWHERE for command, _ in page.steps(text)}
     assert shown == set(machines.typed)

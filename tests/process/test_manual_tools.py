@@ -1,5 +1,5 @@
 """The pages that need `redoubt dev` or Vault are true: their commands are typed as they stand there (manual.py).
-docs/keys.md and docs/clients.md."""
+docs/keys.md and docs/reference/clients.md."""
 import json
 
 import boto3
@@ -38,7 +38,7 @@ def test_keys(place):
 
 def test_clients(place):
     dev, machines = place
-    page = sections("clients.md")
+    page = sections("reference/clients.md")
     with Vault() as vault:
         machines.export(VAULT_ADDR=vault.address, VAULT_TOKEN=vault.token)
         machines.follow(page["HashiCorp Vault"])
@@ -46,4 +46,4 @@ def test_clients(place):
             assert vault.read(path)["sts_endpoint"] == vault.read(path)["iam_endpoint"] == dev.env()["AWS_ENDPOINT_URL"]
     machines.run("unset " + " ".join(dev.env()))
     machines.follow(page["Point a client at it"])
-    machines.assert_typed("clients.md")
+    machines.assert_typed("reference/clients.md")

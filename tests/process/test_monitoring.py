@@ -21,6 +21,7 @@ from prometheus import LONGEST, SHIPPED, Prometheus, alertmanager, find_promethe
 
 DOCS = SHIPPED.parents[1] / "docs"
 PAGE = (DOCS / "monitoring.md").read_text()
+REFERENCE = (DOCS / "reference/monitoring.md").read_text()
 RULES = (SHIPPED / "alerts.yml").read_text()
 ALERTS = dict(re.findall(r"(?s)- alert: (\w+)\n(.*?)(?=\n\n|\Z)", RULES))  # name: the rest of its rule
 DASHBOARD = json.loads((SHIPPED / "dashboard.json").read_text())
@@ -43,7 +44,7 @@ def test_the_page_lists_each_alert_as_it_is():
     def row(name, rule):
         assert re.search(r"summary: \S.*\.\n +description: \S.*\.$", rule), name
         return name, re.search(r"severity: (warning|critical)\n", rule)[1], "".join(re.findall(r"\bfor: (\w+)", rule))
-    assert re.findall(r"(?m)^\| `(Redoubt\w+)` \| (\w+) \| ?(\w*) \|", PAGE) == [row(*alert) for alert in ALERTS.items()]
+    assert re.findall(r"(?m)^\| `(Redoubt\w+)` \| (\w+) \| ?(\w*) \|", REFERENCE) == [row(*alert) for alert in ALERTS.items()]
 
 
 def test_each_alert_links_to_its_cure():
@@ -57,7 +58,7 @@ def test_every_metric_exists():
     known = set()
     for name, kind in re.findall(r"(?m)^\| `(\w+)` \| (\w+) \|", (DOCS / "metrics.md").read_text()):
         known |= {name + "_bucket"} if kind == "histogram" else {name}
-    named = set(re.findall(r"\b(?:redoubt|process)_\w+", RULES + json.dumps(DASHBOARD) + PAGE))
+    named = set(re.findall(r"\b(?:redoubt|process)_\w+", RULES + json.dumps(DASHBOARD) + PAGE + REFERENCE))
     assert len(named) > 40 and named <= known
 
 
@@ -333,15 +334,14 @@ def test_a_lost_site_sends_one_notification(live, tmp_path):
 def test_every_command_of_the_page():
     with Cluster([EAST]) as cluster:
         folder = cluster.node_folder(EAST)
-        for name in ("bin", "nas", "prometheus"):
+        for name in ("bin", "prometheus"):
             (folder / name).mkdir()
         (folder / "bin" / "redoubt").symlink_to(BINARY)
         (folder / "bin" / "promtool").symlink_to(find_prometheus("promtool"))
         page.stand_in_for_sudo(folder, cluster.config(EAST))
-        backups.configure(cluster, EAST, target=folder / "nas")
         listener = cluster.metrics_endpoint(EAST).removeprefix("http://")
         places = {"127.0.0.1:7700": listener, "10.0.0.11:7700": listener, "/usr/share/redoubt/monitoring": SHIPPED,
-                  "/etc/prometheus": folder / "prometheus", "/mnt/nas/redoubt": folder / "nas"}
+                  "/etc/prometheus": folder / "prometheus"}
 
         def here(text):
             return re.sub("|".join(map(re.escape, places)), lambda found: str(places[found[0]]), text)
@@ -356,6 +356,6 @@ def test_every_command_of_the_page():
         cluster.start()
         shell = page.Shell(folder)
         try:
-            assert page.follow(PAGE, enter, lambda text: page.without(here(text), (page.TIME, page.DURATION)), PATIENCE, ["status"]) == 6
+            assert page.follow(PAGE, enter, lambda text: page.without(here(text), (page.TIME, page.DURATION)), PATIENCE, ["status"]) == 5
         finally:
             shell.close()

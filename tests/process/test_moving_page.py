@@ -93,6 +93,4 @@ def test_every_command(place):
     eventually(lambda: place.here.get_secret_value(SecretId="app/db")["SecretString"] == "app/db there", what="the replica")
     n_typed += place.follow(sections.pop("A move without a stop"))
     eventually(lambda: place.here.describe_secret(SecretId="app/mail").get("PrimaryRegion") == THERE, what="the way back")
-    for title in ("Secrets that AWS refuses", "Lagging reads"):
-        assert "    $ " not in sections.pop(title)
     assert not sections and n_typed > 15, (sections, n_typed)

@@ -10,7 +10,7 @@ import golden_level_7
 from backups import backup, burn, configure, wait_safe
 from cluster import Cluster, eventually, statuses, wait_in_sync
 from golden_access import finish_root, rotate_root
-from manual import DOCS, Machines
+from manual import Machines, sections
 from releases import release_binary
 from runbook import region_command, region_json
 from test_compare import restore_an_old_copy
@@ -195,7 +195,7 @@ def test_the_manual():
         promote(cluster, "app/db")
         east.put_secret_value(SecretId="app/db", SecretString="the valid password")
         send_back(cluster, "app/db")
-        machines.follow((DOCS / "overwritten.md").read_text())
+        machines.follow(sections("promotion.md")["Bring back an overwritten secret"])
         wait_in_sync(cluster.client(WEST), "app/db", [EAST])
         assert value(east, "app/db") == "the valid password" and east.describe_secret(SecretId="app/db")["PrimaryRegion"] == WEST
 

@@ -323,7 +323,7 @@ def test_a_node_starts_without_the_mount_of_its_backups(machines, deployment):
     config, drop_in = west.path("etc/redoubt/redoubt.conf"), west.path("etc/systemd/system/redoubt.service.d/backups.conf")
     before = config.read_text()
     drop_in.parent.mkdir(exist_ok=True)
-    drop_in.write_text("\n".join(re.search(r"(\[Service\])\s+(ReadWritePaths=.*)", (ROOT / "docs/backup-targets.md").read_text()).groups()))
+    drop_in.write_text("\n".join(re.search(r"(\[Service\])\s+(ReadWritePaths=.*)", (ROOT / "docs/backup.md").read_text()).groups()))
     config.write_text(f"{before}\n[backup]\ntarget = /mnt/nas/redoubt\n")
     west.path("etc/fstab").write_text("tmpfs /mnt/nas tmpfs noauto 0 0\n")
     try:

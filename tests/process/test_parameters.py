@@ -1,4 +1,4 @@
-"""SSM's GetParameter and GetParameters read secrets through /aws/reference/secretsmanager/NAME (docs/clients.md)."""
+"""SSM's GetParameter and GetParameters read secrets through /aws/reference/secretsmanager/NAME (docs/reference/clients.md)."""
 import base64
 import json
 import time

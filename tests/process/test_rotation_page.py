@@ -1,5 +1,5 @@
 """docs/rotation.md is true: its commands are typed as they stand there, against a real PostgreSQL, and come to the output that it shows; and so
-is what docs/database-rotation.md says of two users whose region is lost."""
+is what docs/reference/database-rotation.md says of two users whose region is lost."""
 import json
 import pathlib
 import re
@@ -78,7 +78,7 @@ def test_two_users_of_a_lost_region(place):
     replicated = {"AddReplicaRegions": [{"Region": WEST}]}
     master = east.create_secret(Name="master", SecretString=json.dumps(server.secret(databases.ADMIN, databases.ADMIN_PASSWORD)), **replicated)["ARN"]
     arn = east.create_secret(Name="app/db", SecretString=json.dumps(server.secret("app", "first", masterarn=master)), **replicated)["ARN"]
-    policy = next(block for block in blocks((DOCS / "database-rotation.md").read_text()) if block[0].startswith("{"))
+    policy = next(block for block in blocks((DOCS / "reference/database-rotation.md").read_text()) if block[0].startswith("{"))
     east.put_resource_policy(SecretId=master, ResourcePolicy="".join(policy).replace("app/db-IYwfHN", arn.rpartition(":")[2]))
     assert rotate(east, server) == "app_clone"
     eventually(lambda: all(east.describe_secret(SecretId=name)["ReplicationStatus"][0]["Status"] == "InSync" for name in ("master", "app/db")),

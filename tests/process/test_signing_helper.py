@@ -143,8 +143,8 @@ def test_the_cli_runs_it_as_credential_process(host):
 
 
 def test_the_manual(programs, tmp_path):
-    """Types the examples of docs/roles-anywhere.md."""
-    page = (pathlib.Path(__file__).parents[2] / "docs" / "roles-anywhere.md").read_text()
+    """Types the examples of docs/reference/roles-anywhere.md."""
+    page = (pathlib.Path(__file__).parents[2] / "docs/reference/roles-anywhere.md").read_text()
     anchor, trust, role, config, trial, revoke = (textwrap.dedent(block) for block in re.findall(r"(?:^    .*\n)+", page, re.MULTILINE))
     with Redoubt.launch(program=BINARY) as instance:
         site = Site(instance)

@@ -1,6 +1,6 @@
 """Destroys each site and the witness in turn, under writes, rotations and changes of identities. Nothing that was acknowledged may be lost.
 
-REDOUBT_WITNESS_ROUNDS says how often each place is destroyed. docs/guarantees.md has the result of 20 rounds.
+REDOUBT_WITNESS_ROUNDS says how often each place is destroyed.
 """
 import contextlib
 import itertools

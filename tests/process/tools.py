@@ -1,4 +1,4 @@
-"""Programs of others against a running `redoubt dev`, unmodified and with the settings that docs/clients.md gives its readers.
+"""Programs of others against a running `redoubt dev`, unmodified and with the settings that docs/reference/clients.md gives its readers.
 
     tofu = find_tool("OpenTofu", "tofu", "opentofu")
     with Place() as place:                                # from here on there is no other network than loopback

@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* If you change these limits, update the error messages below and docs/import-files.md. */
+/* If you change these limits, update the error messages below and docs/reference/import-files.md.
+ */
 enum { COPIED_MAX = 64 * 1024 * 1024, ANCHORS_MAX = 100000 };
 
 /* A member of a mapping that is still open. */

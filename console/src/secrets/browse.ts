@@ -1,4 +1,4 @@
-// The operation BrowseSecrets (docs/browse.md), and its substitute in regions of a former release.
+// The operation BrowseSecrets (docs/reference/browse.md), and its substitute in regions of a former release.
 import { isRefusal } from "../api/aws";
 import type { Replica, Tag } from "../secret/description";
 import { useCall } from "../session/context";

@@ -1,4 +1,5 @@
-/* Runs the calls of the control API (docs/test-mode.md) on the main thread of `redoubt dev --test`.
+/* Runs the calls of the control API (docs/reference/test-mode.md) on the main thread of `redoubt
+ * dev --test`.
  *
  * Only the main thread may start processes or change struct dev, and it must keep supervising the
  * nodes while a call waits. So a call is a chain of short steps. A step returns an error, or OK to

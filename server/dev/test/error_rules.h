@@ -1,4 +1,4 @@
-/* The rules of the verb `errors` (docs/test-mode.md), which decide the fate of API calls.
+/* The rules of the verb `errors` (docs/reference/test-mode.md), which decide the fate of API calls.
  *
  * A rule is either a failure (an error or a dropped connection, perhaps after a latency) or only a
  * delay. A call is offered to the rules of each kind from the oldest to the newest, until one

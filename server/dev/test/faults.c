@@ -1,6 +1,7 @@
-/* The verb `faults` of the control API (docs/test-mode.md). It translates the body into a request
- * line of server/dev/fault.h, so that the API and the dev socket share one implementation. Unlike
- * the socket, it accepts a fault that is in force already, and it waits for started nodes. */
+/* The verb `faults` of the control API (docs/reference/test-mode.md). It translates the body into a
+ * request line of server/dev/fault.h, so that the API and the dev socket share one implementation.
+ * Unlike the socket, it accepts a fault that is in force already, and it waits for started nodes.
+ */
 #include "net/test_holds.h"
 #include "server/dev/dev_faults.h"
 #include "server/dev/fault.h"

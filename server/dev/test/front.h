@@ -1,4 +1,4 @@
-/* The one port of `redoubt dev --test` (docs/test-mode.md).
+/* The one port of `redoubt dev --test` (docs/reference/test-mode.md).
  *
  * The front is an HTTP server with one worker thread in the dev process. It relays each request to
  * a node of the region for which the request is signed, and hands calls of the control API to the

@@ -1,5 +1,5 @@
 /* Held secrets and failed links, for the verb `faults` ("Holding replication" in
- * docs/test-mode.md). All functions run on the main thread of `redoubt dev --test`.
+ * docs/reference/test-mode.md). All functions run on the main thread of `redoubt dev --test`.
  *
  * A change of the table (net/test_holds.h) stops replication at once. To let replication continue
  * at once too, the caller follows each change with holds_settle or holds_resume.

@@ -1,4 +1,4 @@
-/* The journal of API calls that the verb `requests` reads (docs/test-mode.md).
+/* The journal of API calls that the verb `requests` reads (docs/reference/test-mode.md).
  *
  * The journal keeps the newest calls in the order of their arrival, and counts the older calls that
  * it has discarded. The caller serializes the calls of these functions. */

@@ -1,5 +1,6 @@
 /* `redoubt dev --test --seed FILE`: loads identities, failover groups and secrets into empty
- * regions, as steps of the first start or of a reset (docs/test-mode.md). Main thread only. */
+ * regions, as steps of the first start or of a reset (docs/reference/test-mode.md). Main thread
+ * only. */
 #ifndef SERVER_DEV_TEST_SEED_H
 #define SERVER_DEV_TEST_SEED_H
 

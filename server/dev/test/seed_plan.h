@@ -1,4 +1,4 @@
-/* Reads a seed file (docs/test-mode.md) and turns it into the calls that load it.
+/* Reads a seed file (docs/reference/test-mode.md) and turns it into the calls that load it.
  *
  * The requests are built once, so that a reset only has to send them. They hold the values, in
  * wiped memory. No message quotes a value. */

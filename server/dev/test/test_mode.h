@@ -1,4 +1,4 @@
-/* The state that `redoubt dev` has only with --test (docs/test-mode.md). */
+/* The state that `redoubt dev` has only with --test (docs/reference/test-mode.md). */
 #ifndef SERVER_DEV_TEST_TEST_MODE_H
 #define SERVER_DEV_TEST_TEST_MODE_H
 

@@ -1,5 +1,5 @@
-/* The check behind `{"until": "in-sync"}` of the verb `wait` (docs/test-mode.md), for other verbs
- * that have to wait for replication. */
+/* The check behind `{"until": "in-sync"}` of the verb `wait` (docs/reference/test-mode.md), for
+ * other verbs that have to wait for replication. */
 #ifndef SERVER_DEV_TEST_WAIT_H
 #define SERVER_DEV_TEST_WAIT_H
 

@@ -23,6 +23,7 @@ groups:
           severity: warning
         annotations:
           problems: unchecked
+          runbook: docs/monitoring.md#set-up-prometheus
           summary: Prometheus knows no node of Redoubt, so nothing is watched.
           description: Check the targets of the scrape job, and [metrics] listen on the nodes.
 
@@ -36,6 +37,7 @@ groups:
           severity: warning
         annotations:
           problems: node_down
+          runbook: docs/nodes.md#a-lost-node
           summary: Node {{ $labels.instance }} does not answer.
           description: Check its machine and `journalctl -u redoubt`. `redoubt node list` on another node shows whether the region still hears from it.
 
@@ -48,6 +50,7 @@ groups:
           severity: warning
         annotations:
           problems: node_not_ready
+          runbook: docs/monitoring.md#health-checks
           summary: Node {{ $labels.instance }} of {{ $labels.region }} runs but is not ready.
           description: GET /readyz on its metrics listener gives the reason.
 
@@ -58,6 +61,7 @@ groups:
           severity: warning
         annotations:
           problems: node_stuck
+          runbook: docs/nodes.md#a-sick-node
           summary: A thread or the disk of node {{ $labels.instance }} of {{ $labels.region }} is stuck.
           description: Check the disk. If the disk works, restart the node.
 
@@ -68,6 +72,7 @@ groups:
           severity: warning
         annotations:
           problems: clock_off
+          runbook: docs/nodes.md#a-sick-node
           summary: The clock of node {{ $labels.instance }} of {{ $labels.region }} differs from those of the other nodes.
           description: Check the time synchronization. At 15 minutes the node refuses signatures, and is not ready.
 
@@ -78,6 +83,7 @@ groups:
           severity: warning
         annotations:
           problems: node_sealed
+          runbook: docs/root-key.md#sealed-and-unsealed
           summary: Node {{ $labels.instance }} of {{ $labels.region }} has no root key.
           description: Run `redoubt key status` on the node for the reason. Restore the key's source, or run `redoubt key unseal`.
 
@@ -88,6 +94,7 @@ groups:
           severity: warning
         annotations:
           problems: node_outdated node_duplicate
+          runbook: docs/nodes.md#an-older-copy-of-a-disk
           summary: Node {{ $labels.instance }} of {{ $labels.region }} runs on an old copy of its data, or has a clone.
           description: Stop the clone if the log of another node says transport.twins. The node rebuilds itself when the region has a leader.
 
@@ -102,6 +109,7 @@ groups:
           site: "{{ $labels.region }}"
         annotations:
           problems: region_down no_leader
+          runbook: docs/disasters.md#when-a-region-is-lost
           summary: Region {{ $labels.region }} has no leader, or no node that is ready.
           description: Bring a majority of its nodes back, and unseal them. If the region is lost, follow docs/disasters.md.
 
@@ -119,6 +127,7 @@ groups:
           severity: critical
         annotations:
           problems: node_down node_outdated node_duplicate
+          runbook: docs/nodes.md#lost-quorum
           summary: Region {{ $labels.region }} is down to {{ $value }} voters, and stops if it loses another one.
           description: Run `redoubt node list` to see which nodes are missing. Bring them back or replace them.
 
@@ -128,6 +137,7 @@ groups:
           severity: warning
         annotations:
           problems: leader_flapping
+          runbook: docs/nodes.md#a-sick-node
           summary: The leader of {{ $labels.region }} has changed {{ $value | printf "%.0f" }} times in 15 minutes.
           description: Look for a slow disk, a starved processor or packet loss between the nodes. On a slow network, raise [raft] election_timeout_ms.
 
@@ -141,6 +151,7 @@ groups:
           severity: critical
         annotations:
           problems: requests_failing
+          runbook: docs/troubleshooting.md#clients-get-errors
           summary: Region {{ $labels.region }} answers {{ $value | humanizePercentage }} of its requests with a 5xx.
           description: Run `redoubt status` for the cause. The log events request.unavailable and request.failed have the details.
 
@@ -154,6 +165,7 @@ groups:
           severity: warning
         annotations:
           problems: level_behind
+          runbook: docs/upgrade.md#finish-the-upgrade
           summary: All nodes of {{ $labels.region }} are upgraded, but the region still uses the features of a former release.
           description: Run `redoubt node raise-level` when you no longer want to go back to that release.
 
@@ -170,6 +182,7 @@ groups:
           severity: warning
         annotations:
           problems: disk_low
+          runbook: docs/nodes.md#a-full-disk
           summary: Node {{ $labels.instance }} of {{ $labels.region }} has {{ $value | humanize1024 }}B of disk left.
           description: Make room or enlarge the disk. The node stops taking writes at [node] disk_reserve_mib.
 
@@ -180,6 +193,7 @@ groups:
           severity: critical
         annotations:
           problems: disk_full
+          runbook: docs/nodes.md#a-full-disk
           summary: Node {{ $labels.instance }} of {{ $labels.region }} takes no writes because its disk is full.
           description: Make room or enlarge the disk. The node resumes by itself at a quarter more than [node] disk_reserve_mib.
 
@@ -190,6 +204,7 @@ groups:
           severity: warning
         annotations:
           problems: disk_slow
+          runbook: docs/nodes.md#a-sick-node
           summary: The disk of node {{ $labels.instance }} of {{ $labels.region }} takes more than a second for each sync.
           description: Find what else uses the disk, or replace the disk.
 
@@ -199,6 +214,7 @@ groups:
           severity: critical
         annotations:
           problems: store_damaged
+          runbook: docs/nodes.md#a-damaged-store
           summary: A table of the store of node {{ $labels.instance }} of {{ $labels.region }} is damaged.
           description: Check the disk. The node rebuilds itself if the other voters are a majority. A region of one node needs a restore.
 
@@ -208,6 +224,7 @@ groups:
           severity: critical
         annotations:
           problems: store_errors
+          runbook: docs/nodes.md#rebuild-a-node
           summary: The store of node {{ $labels.instance }} of {{ $labels.region }} has failed to write its tables.
           description: Repair or replace the disk, and restart the node. If its store is damaged, run `redoubt node rebuild`.
 
@@ -220,6 +237,7 @@ groups:
           severity: warning
         annotations:
           problems: certificate_expiring
+          runbook: docs/nodes.md#replace-certificates
           summary: The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           description: Replace its files. The node loads them without a restart.
 
@@ -230,6 +248,7 @@ groups:
           severity: critical
         annotations:
           problems: certificate_expiring certificate_expired
+          runbook: docs/nodes.md#replace-certificates
           summary: The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires within two days, or has expired.
           description: Replace its files now, because clients and other nodes refuse an expired certificate. The node loads them without a restart.
 
@@ -240,6 +259,7 @@ groups:
           severity: warning
         annotations:
           problems: certificate_refused
+          runbook: docs/nodes.md#replace-certificates
           summary: Node {{ $labels.instance }} has refused its new {{ $labels.certificate }} certificate, and still uses the old one.
           description: The log event server.certificate_kept gives the reason. Correct the files before the node restarts.
 
@@ -250,6 +270,7 @@ groups:
           severity: warning
         annotations:
           problems: renewal_failing
+          runbook: docs/certificates.md#renewal
           summary: Node {{ $labels.instance }} cannot renew one of its certificates.
           description: The log event server.renewal_failed gives the reason. Some node must have the authority's key in [peer] ca_key.
 
@@ -264,6 +285,7 @@ groups:
           severity: warning
         annotations:
           problems: authority_ending
+          runbook: docs/nodes.md#replace-the-authority
           summary: The certificate authority of {{ $labels.region }} ends in {{ $value | humanizeDuration }}, and so do all its certificates.
           description: Replace the authority, and give its new certificate to the clients (docs/nodes.md).
 
@@ -274,6 +296,7 @@ groups:
           severity: warning
         annotations:
           problems: setting_refused
+          runbook: docs/settings.md#what-status-reports
           summary: Node {{ $labels.instance }} cannot apply the new value of a setting, and uses the former one.
           description: Run `redoubt status` for the setting. The log event server.setting_refused gives the reason.
 
@@ -284,6 +307,7 @@ groups:
           severity: warning
         annotations:
           problems: reload_refused
+          runbook: docs/configuration.md#reloading
           summary: Node {{ $labels.instance }} has refused its new configuration, and still uses the old settings and access keys.
           description: Run `redoubt config check` there, correct the errors, and reload. A restart would fail.
 
@@ -302,6 +326,7 @@ groups:
           severity: warning
         annotations:
           problems: loss_of_secrets loss_of_keys
+          runbook: docs/failover-groups.md#protect-an-account
           summary: The loss of {{ $labels.region }} would destroy secrets or KMS keys that no other region has.
           description: Run `redoubt protect` in that region. `redoubt secret list --at-risk` lists the secrets.
 
@@ -317,6 +342,7 @@ groups:
           site: "{{ $labels.peer }}"
         annotations:
           problems: peer_unreachable
+          runbook: docs/troubleshooting.md#replication
           summary: Region {{ $labels.region }} cannot replicate to {{ $labels.peer }}.
           description: Run `redoubt region status` in {{ $labels.region }} for the last error. Changes wait, and arrive when the peer is back.
 
@@ -331,6 +357,7 @@ groups:
           severity: warning
         annotations:
           problems: replication_paused
+          runbook: docs/regions.md#pause-replication
           summary: Replication from {{ $labels.region }} to {{ $labels.peer }} is paused.
           description: Run `redoubt region resume {{ $labels.peer }}` in {{ $labels.region }}.
 
@@ -346,6 +373,7 @@ groups:
           site: "{{ $labels.peer }}"
         annotations:
           problems: replication_lag
+          runbook: docs/troubleshooting.md#replication
           summary: Replicas in {{ $labels.peer }} are {{ $value | humanizeDuration }} behind {{ $labels.region }}.
           description: Run `redoubt region status` in {{ $labels.region }} to see whether the peer is unreachable, paused or catching up.
 
@@ -360,6 +388,7 @@ groups:
           severity: warning
         annotations:
           problems: replication_failed
+          runbook: docs/troubleshooting.md#replication
           summary: Replication from {{ $labels.region }} to {{ $labels.peer }} has failed for {{ $value }} of its secrets.
           description: Run `redoubt replication status` in {{ $labels.region }} for each secret's reason. They stay failed until somebody acts.
 
@@ -371,6 +400,7 @@ groups:
           severity: warning
         annotations:
           problems: replication_without_peer
+          runbook: docs/troubleshooting.md#replication
           summary: Region {{ $labels.region }} cannot replicate {{ $value }} of its secrets, because their target region is not a peer.
           description: Run `redoubt replication status` for the secrets. Add the region, or remove it from their replication.
 
@@ -386,6 +416,7 @@ groups:
           site: "{{ $labels.peer }}"
         annotations:
           problems: replicas_unconfirmed
+          runbook: docs/regions.md#compare-two-regions
           summary: Region {{ $labels.region }} has not verified its replicas in {{ $labels.peer }} since a restart or a restore.
           description: Run `redoubt region diff {{ $labels.region }} {{ $labels.peer }}` for the differences or the error. No replica there is InSync until then.
 
@@ -400,6 +431,7 @@ groups:
           severity: warning
         annotations:
           problems: replicas_differ
+          runbook: docs/reference/regions.md#differences-between-regions
           summary: Region {{ $labels.peer }} differs from {{ $labels.region }} in {{ $value }} of its replicas.
           description: Run `redoubt region diff {{ $labels.region }} {{ $labels.peer }}`, and decide which side is right. The next comparison ends this alert.
 
@@ -411,6 +443,7 @@ groups:
           severity: critical
         annotations:
           problems: promoted_elsewhere
+          runbook: docs/promotion.md#the-region-comes-back
           summary: Region {{ $labels.region }} still takes writes for {{ $value }} of its secrets that another region has promoted.
           description: Keep clients away from these secrets, and run `redoubt region rejoin` in {{ $labels.region }} to decide what becomes of them.
 
@@ -425,6 +458,7 @@ groups:
           severity: warning
         annotations:
           problems: duplicate_primaries
+          runbook: docs/promotion.md#the-region-comes-back
           summary: Of the secrets that {{ $labels.region }} has promoted, {{ $value }} can be written in {{ $labels.peer }} too.
           description: The log event primaries.duplicate names them. Delete one of the two, or run `redoubt region return {{ $labels.peer }}` to make it a replica.
 
@@ -436,6 +470,7 @@ groups:
           severity: warning
         annotations:
           problems: secrets_locked
+          runbook: docs/access.md#policies-that-lock-everybody-out
           summary: In {{ $labels.region }}, a resource policy lets nobody read {{ $value }} of the secrets.
           description: Run `redoubt resource-policy lockouts` for the secrets and the reasons.
 
@@ -447,6 +482,7 @@ groups:
           severity: warning
         annotations:
           problems: copies_failed
+          runbook: docs/reference/access.md#a-secret-that-two-accounts-have
           summary: In {{ $labels.region }}, copying to another account has failed for {{ $value }} of the secrets.
           description: Run `redoubt replication status` for each secret's reason. The copies keep their old values.
 
@@ -460,6 +496,7 @@ groups:
           severity: warning
         annotations:
           problems: identities_stale
+          runbook: docs/disasters.md#the-home-of-the-identities-is-lost
           summary: Region {{ $labels.region }} gets no changes of users, keys and policies from their home region.
           description: Access keys that were revoked since then still work here. The leader's log gives the reason. If the home is lost, follow docs/disasters.md.
 
@@ -470,6 +507,7 @@ groups:
           severity: critical
         annotations:
           problems: identities_unwritable
+          runbook: docs/disasters.md#the-home-of-the-identities-is-lost
           summary: Users, keys and policies cannot be changed through region {{ $labels.region }}.
           description: Their home does not answer, or has no majority. Access keys can still be deactivated. redoubt status says how to go on.
 
@@ -479,6 +517,7 @@ groups:
           severity: critical
         annotations:
           problems: identity_changes_lost
+          runbook: docs/regions.md#move-the-home
           summary: A move of the home has undone changes of users, keys or policies that region {{ $labels.region }} had.
           description: A withdrawn right may work again. Run redoubt region lost-identities in that region.
 
@@ -494,6 +533,7 @@ groups:
           site: "{{ $labels.peer }}"
         annotations:
           problems: key_exchange_failing
+          runbook: docs/reference/keys.md#multi-region-keys
           summary: Region {{ $labels.region }} cannot exchange multi-Region KMS keys with {{ $labels.peer }}.
           description: Rotations and new replica keys may be waiting. The event keys.exchange in the leader's log names a key and the reason.
 
@@ -508,6 +548,7 @@ groups:
           severity: warning
         annotations:
           problems: cloud_stale
+          runbook: docs/moving.md#a-region-that-is-aws-secrets-manager
           summary: Region {{ $labels.region }} gets no changes from AWS Secrets Manager in {{ $labels.peer }}.
           description: Run `redoubt region status` in {{ $labels.region }} for the last error. Check the credentials and the daily budget of calls.
 
@@ -522,6 +563,7 @@ groups:
           severity: warning
         annotations:
           problems: cloud_unreadable
+          runbook: docs/reference/moving.md#secrets-that-aws-refuses
           summary: Region {{ $labels.region }} cannot read {{ $value }} secrets of AWS Secrets Manager in {{ $labels.peer }}.
           description: Their replicas are missing, out of date or unchecked. Run `redoubt region status` in {{ $labels.region }} for their names and AWS's reasons.
 
@@ -537,6 +579,7 @@ groups:
           severity: critical
         annotations:
           problems: group_no_primary
+          runbook: docs/troubleshooting.md#failover-groups
           summary: Region {{ $labels.region }} knows no writable primary of the failover group {{ $labels.group }}.
           description: Run `redoubt status` for the cause. If the primary is lost, run `redoubt failover`.
 
@@ -550,6 +593,7 @@ groups:
           severity: critical
         annotations:
           problems: group_no_majority
+          runbook: docs/failover-groups.md#when-there-is-no-majority
           summary: The primary of the failover group {{ $labels.group }} in {{ $labels.region }} has no majority, and acknowledges no writes.
           description: Bring the other members back. `redoubt status` names them, and says how to go on without them.
 
@@ -568,6 +612,7 @@ groups:
           severity: critical
         annotations:
           problems: group_member_silent group_member_refusing group_member_recovering witness_down
+          runbook: docs/production.md#when-a-site-is-lost
           summary: The failover group {{ $labels.group }} of {{ $labels.region }} stops taking writes if it loses another member.
           description: Run `redoubt status` to see which members are missing. Bring them back or replace them.
 
@@ -580,6 +625,7 @@ groups:
           severity: warning
         annotations:
           problems: group_failed_over
+          runbook: docs/production.md#when-a-site-is-lost
           summary: Region {{ $labels.region }} has taken over a failover group in an automatic failover.
           description: Run `redoubt status` to see the group, and find out what happened to its former primary. The primary does not move back by itself.
 
@@ -594,6 +640,7 @@ groups:
           severity: critical
         annotations:
           problems: group_primaries_disagree
+          runbook: docs/troubleshooting.md#failover-groups
           summary: Region {{ $labels.region }} and another region both take writes for the failover group {{ $labels.group }}.
           description: Keep clients away from the region with the lower redoubt_failover_group_epoch, and repair its connection. Its writes become conflicts.
 
@@ -607,6 +654,7 @@ groups:
           severity: warning
         annotations:
           problems: group_member_silent group_member_refusing
+          runbook: docs/troubleshooting.md#failover-groups
           summary: The failover group {{ $labels.group }} cannot send changes from {{ $labels.region }} to {{ $value }} of its members.
           description: Run `redoubt status` to see which members are silent, or why they refuse.
 
@@ -620,6 +668,7 @@ groups:
           severity: warning
         annotations:
           problems: group_member_joining
+          runbook: docs/troubleshooting.md#failover-groups
           summary: In the failover group {{ $labels.group }}, {{ $value }} of the members have no complete copy and cannot take over.
           description: Run `redoubt replication status` in {{ $labels.region }} for the secrets that are missing.
 
@@ -633,6 +682,7 @@ groups:
           severity: warning
         annotations:
           problems: group_member_recovering
+          runbook: docs/failover-groups.md#when-there-is-no-majority
           summary: In the failover group {{ $labels.group }}, {{ $value }} of the members have restarted and do not count for a majority yet.
           description: Run `redoubt status` to see the members. A member counts again when every other member has answered it and it has caught up.
 
@@ -646,6 +696,7 @@ groups:
           severity: critical
         annotations:
           problems: group_lag
+          runbook: docs/troubleshooting.md#failover-groups
           summary: A member of the failover group {{ $labels.group }} is {{ $value | humanizeDuration }} behind {{ $labels.region }}.
           description: Run `redoubt status` to see the member. A failover to that member could lose these changes.
 
@@ -659,6 +710,7 @@ groups:
           severity: warning
         annotations:
           problems: group_secrets_failed
+          runbook: docs/troubleshooting.md#failover-groups
           summary: Members of the failover group {{ $labels.group }} cannot store {{ $value }} of its secrets.
           description: Run `redoubt replication status` in {{ $labels.region }} for each secret's reason.
 
@@ -672,6 +724,7 @@ groups:
           severity: warning
         annotations:
           problems: group_conflicts
+          runbook: docs/failover-groups.md#when-a-region-comes-back
           summary: Region {{ $labels.region }} has kept {{ $value }} changes of the failover group {{ $labels.group }} that a failover has lost.
           description: Run `redoubt failover-group conflicts {{ $labels.group }}` in {{ $labels.region }}, and restore or discard each conflict.
 
@@ -684,6 +737,7 @@ groups:
           severity: warning
         annotations:
           problems: audit_sink_failing
+          runbook: docs/audit.md#sinks
           summary: Node {{ $labels.instance }} of {{ $labels.region }} cannot write to its {{ $labels.sink }} audit sink.
           description: The log event audit.sink_failed gives the reason. Repair the sink before its queue of 32 MiB is full.
 
@@ -693,6 +747,7 @@ groups:
           severity: critical
         annotations:
           problems: audit_records_lost
+          runbook: docs/audit.md#sinks
           summary: The {{ $labels.sink }} audit sink of node {{ $labels.instance }} of {{ $labels.region }} misses records for good.
           description: Repair the sink. The record AuditSinkRecovered then names the missing ones; save them from the node's other sinks.
 
@@ -702,6 +757,7 @@ groups:
           severity: critical
         annotations:
           problems: audit_refusing
+          runbook: docs/audit.md#sinks
           summary: Node {{ $labels.instance }} of {{ $labels.region }} refuses requests because no audit sink takes their records.
           description: The log event audit.sink_failed gives the reason. The node serves again as soon as one sink works.
 
@@ -714,6 +770,7 @@ groups:
           severity: warning
         annotations:
           problems: rotations_overdue
+          runbook: docs/rotation.md#when-something-is-wrong
           summary: Rotation is overdue for {{ $value }} of the secrets in {{ $labels.region }}.
           description: Run `redoubt rotation status --failing` for each secret's reason. The secrets keep their present values.
 
@@ -727,6 +784,7 @@ groups:
           severity: warning
         annotations:
           problems: rotations_failing
+          runbook: docs/rotation.md#when-something-is-wrong
           summary: In {{ $labels.region }}, {{ $value | printf "%.0f" }} attempts to rotate a secret have failed in 30 minutes.
           description: Run `redoubt rotation status --failing` for each secret's reason. The secrets keep their present values.
 
@@ -738,6 +796,7 @@ groups:
           severity: warning
         annotations:
           problems: rotations_failing
+          runbook: docs/rotation.md#when-something-is-wrong
           summary: In {{ $labels.region }}, the rotation of {{ $value }} of the secrets has failed and not succeeded since.
           description: Run `redoubt rotation status --failing` for each secret's reason. After five attempts the next one waits for the next rotation window.
 
@@ -752,6 +811,7 @@ groups:
           severity: critical
         annotations:
           problems: backup_failing
+          runbook: docs/backup.md#watch-them
           summary: New writes in {{ $labels.region }} do not reach the backup target.
           description: Run `redoubt backup status` for the error. The region catches up by itself when the target works again.
 
@@ -765,6 +825,7 @@ groups:
           severity: warning
         annotations:
           problems: backup_target_unusable
+          runbook: docs/backup.md#prepare-the-target
           summary: Node {{ $labels.instance }} cannot write to the backup target, so backups would stop if it became the leader.
           description: The log event backup.target_unusable gives the reason.
 
@@ -776,6 +837,7 @@ groups:
           severity: warning
         annotations:
           problems: backup_failing
+          runbook: docs/backup.md#watch-them
           summary: Backups of {{ $labels.region }} fail.
           description: Run `redoubt backup status` for the error.
 
@@ -787,6 +849,7 @@ groups:
           severity: critical
         annotations:
           problems: backup_damaged
+          runbook: docs/reference/backup.md#missing-and-damaged-objects
           summary: Objects in the backup target of {{ $labels.region }} were found missing or damaged.
           description: The server replaces what its newest backup needs. Find the cause, and run `redoubt backup list` to see what can be restored.
 
@@ -801,6 +864,7 @@ groups:
           severity: warning
         annotations:
           problems: backup_overdue
+          runbook: docs/backup.md#watch-them
           summary: Region {{ $labels.region }} knows of no backup within twice its backup interval.
           description: Run `redoubt backup status` for the error. Repair the target, then run `redoubt backup create`.
 
@@ -815,5 +879,6 @@ groups:
           severity: warning
         annotations:
           problems: backup_unproven
+          runbook: docs/backup.md#watch-them
           summary: Region {{ $labels.region }} has not proven within twice its verify interval that a backup can be restored.
           description: Run `redoubt backup status` for the error, and `redoubt backup verify` to try it now.

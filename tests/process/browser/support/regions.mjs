@@ -27,7 +27,7 @@ export class Regions {
     this.api = new Client(address.endpoints, this.names[0], address.key);
   }
 
-  /** Calls the control API of docs/test-mode.md, for example control("faults", { kill: "us-east-1" }). */
+  /** Calls the control API of docs/reference/test-mode.md, for example control("faults", { kill: "us-east-1" }). */
   async control(verb, body = {}) {
     const response = await fetch(`${this.origin}/_redoubt/${verb}`, { method: "POST", body: JSON.stringify(body) });
     const answer = await response.json();
@@ -110,7 +110,7 @@ const DEFAULTS = {
   nodes: 1, // in each region
   company: false, // whether to load the data of company.mjs, which needs the default regions
   many: 0, // the number of further secrets below fleet/, each with a replica
-  seed: undefined, // a seed of docs/test-mode.md, as an object
+  seed: undefined, // a seed of docs/reference/test-mode.md, as an object
   backups: false, // whether the regions have a backup target
   settings: () => "", // returns more lines for settings.conf, and may write files into the folder that it gets
   isTestMode: true, // false runs an ordinary `redoubt dev`, which has no control API and takes no seed

@@ -384,7 +384,7 @@ static void the_manual_names_every_key(void **state) {
 #undef X
     };
     static char text[64 * 1024];
-    FILE *file = fopen("docs/access.md", "r");
+    FILE *file = fopen("docs/reference/access.md", "r");
     size_t len;
 
     (void)state;
@@ -396,7 +396,7 @@ static void the_manual_names_every_key(void **state) {
         char quoted_name[96];
         (void)snprintf(quoted_name, sizeof(quoted_name), "`%s`", names[i]);
         if (strstr(text, quoted_name) == NULL) {
-            fail_msg("docs/access.md does not name %s", names[i]);
+            fail_msg("docs/reference/access.md does not name %s", names[i]);
         }
     }
 }
