@@ -340,6 +340,8 @@ static void close_loop(struct node *node);
 static void on_proposals(uv_poll_t *poll, int status, int events) {
     struct node *node = poll->data;
 
+    /* This clears the mailbox's wake-up, so the flags must be read afterwards. */
+    node_proposals_take(node);
     if (atomic_load(&node->stopping)) {
         close_loop(node);
         return;
@@ -348,7 +350,6 @@ static void on_proposals(uv_poll_t *poll, int status, int events) {
         atomic_store(&node->must_campaign, false);
         node_turn(node, "campaign", core_campaign(node->core, node_now(node)));
     }
-    node_proposals_take(node);
     node_turn(node, "proposals", OK);
 }
 

@@ -152,8 +152,8 @@ const struct command secret_rotation_commands[] = {
      .summary = "Turn on the rotation of a secret, or change its schedule",
      .args = ARGS(OPERAND_SECRET_ID,
                   OPT(ARG_TEXT, "function", "NAME|ARN",
-                      "redoubt-single-user, redoubt-alternating-users, or a function of your own "
-                      "(default: the secret's present function)",
+                      "Your function, redoubt-single-user or redoubt-alternating-users (default: "
+                      "the secret's present function)",
                       .member = "RotationLambdaARN"),
                   OPT(ARG_NUMBER, "days", "DAYS", "Rotate at this interval", .min = 1, .max = 1000,
                       IS_REQUIRED, .group = 1),

@@ -1,4 +1,4 @@
-"""The first tables of docs/guarantees.md. Each test is one failure, and runs in each of the four modes. The primary is EAST, and all three regions have the
+"""docs/guarantees.md is true. Each test is one failure, and runs in each of the four modes. The primary is EAST, and all three regions have the
 secret."""
 import contextlib
 import datetime

@@ -44,8 +44,9 @@ static void check_texts(const struct command *command) {
     for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
         expect(arg->is_hidden || is_phrase(arg->help), command, "bad help for", arg->name);
         for (const struct arg *other = arg + 1; other->name != NULL; other++) {
-            expect(strcmp(arg->name, other->name) != 0 || other->is_ignored, command,
-                   "two arguments are named", arg->name);
+            expect(strcmp(arg->name, other->name) != 0 || other->is_ignored ||
+                       other->is_for_signing != arg->is_for_signing,
+                   command, "two arguments are named", arg->name);
             expect(arg->group == 0 || other->group != arg->group || other[-1].group == arg->group,
                    command, "a group is not adjacent at", other->name);
         }

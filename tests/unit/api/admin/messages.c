@@ -486,7 +486,7 @@ static const struct pinned_op {
     {"ReadReplication", "POST /v1/replication/regions", "{region:s}", NULL},
     {"ListReplicas", "POST /v1/replication/links", "{region:s,secret:s,account:s}", NULL},
     {"ListRotations", "POST /v1/rotation/status", "{secret:s,account:s,after:s,how:s}", NULL},
-    {"RunRotation", "POST /v1/rotation/run", "{secret:s!,account:s}", "{arn:s,token:s}"},
+    {"RunRotation", "POST /v1/rotation/run", "{secret:s!,account:s,how:s}", "{arn:s,token:s}"},
     {"ListRegions", "GET /v1/regions", "{}",
      "{region:s,regions:[{name:s,addresses:s,added:b,paused:b,removed:b,isolated:b,witness:b}]}"},
     {"AddRegion", "POST /v1/regions/add", "{region:s!,addresses:s!,how:s}", NULL},
