@@ -390,25 +390,9 @@ def a_failover_group_loses_its_majority(watch):
     """The primary is killed, and the others fail over. Then one of them restarts, and cannot recover without the former primary."""
     with Cluster() as cluster:
         lost, heir, third = groups.EUROPE, groups.EAST, groups.WEST
-        groups.create(cluster.start(), regions=(lost, heir, third), options=("--acks", "majority", "--automatic", "--prefer", heir))
-        groups.distrust_restarts(cluster)
-        watch.begin(cluster)
-        cluster.kill(lost)
-        watch.expect_among(f"GroupFailedOver {heir}")
-        watch.expect_among(f"GroupMajorityAtRisk {heir}")
-        restart(cluster, third)
-        watch.expect_among(f"GroupWithoutMajority {heir}", f"GroupMemberRecovering {heir}")
-        cluster.start(lost)
-        watch.expect()
-
-
-@story
-def a_site_is_lost(watch):
-    """The primary of an automatic group is killed after a backup. The others fail over, and take a write."""
-    with Cluster() as cluster:
-        lost, heir, third = groups.EUROPE, groups.EAST, groups.WEST
         backups.configure(cluster, lost, target=cluster.folder)
         groups.create(cluster.start(), regions=(lost, heir, third), options=("--acks", "majority", "--automatic", "--prefer", heir))
+        groups.distrust_restarts(cluster)
         watch.begin(cluster)
         eventually(lambda: watch.prometheus.now(f'redoubt_backup_last_success_timestamp_seconds{{job="{watch.job}"}} > 0'), PATIENCE, 0.5, "a backup")
         cluster.kill(lost)
@@ -416,6 +400,8 @@ def a_site_is_lost(watch):
         cluster.client(heir, retries=5).create_secret(Name=groups.PREFIX + "db", SecretString="value")
         watch.expect_among(f"RegionDown {lost}", f"NodeDown {lost}", f"GroupLag {heir}", f"GroupMemberAbsent {heir}", f"GroupMajorityAtRisk {heir}")
         watch.remember("lost")
+        restart(cluster, third)
+        watch.expect_among(f"GroupWithoutMajority {heir}", f"GroupMemberRecovering {heir}")
         cluster.start(lost)
         watch.expect()
 

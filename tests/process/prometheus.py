@@ -107,7 +107,10 @@ def alertmanager(folder):
     except LookupError as error:
         lacks(f"Alertmanager: {error}")
     port = free_base_port(1)
-    command = [program, f"--config.file={SHIPPED / 'alertmanager.yml'}", f"--storage.path={folder}", f"--web.listen-address=127.0.0.1:{port}"]
+    # The program finds its templates only in /usr/share, so it gets a mount namespace with the unpacked folder there.
+    with_templates = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /usr/share && exec "$@"', program.parents[1] / "share"]
+    command = [*with_templates, program, f"--config.file={SHIPPED / 'alertmanager.yml'}", f"--storage.path={folder}",
+               f"--web.listen-address=127.0.0.1:{port}"]
     with open(folder / "log", "wb") as log, subprocess.Popen([*command, "--cluster.listen-address="], stdout=log, stderr=log) as process:
         def is_ready():
             assert process.poll() is None, (folder / "log").read_text()

@@ -299,10 +299,13 @@ def test_every_query_of_the_dashboard_has_data(live):
             assert series["metric"].get("region", WEST) == WEST and series["metric"].get("instance", min(west)) in west, title
 
 
+LOST_SITE = "a_failover_group_loses_its_majority"  # the story that begins with a lost site
+
+
 def test_the_top_row_with_a_lost_site(live):
-    live.ends["a_site_is_lost"].result()
-    moment, _ = live.watches["a_site_is_lost"].moments["lost"]
-    variables = choose(live.prometheus, job="a_site_is_lost")
+    live.ends[LOST_SITE].result()
+    moment, _ = live.watches[LOST_SITE].moments["lost"]
+    variables = choose(live.prometheus, job=LOST_SITE)
 
     def panel(title):
         query = next(query for name, query, _ in QUERIES if name == title)
@@ -314,9 +317,9 @@ def test_the_top_row_with_a_lost_site(live):
 
 
 def test_a_lost_site_sends_one_notification(live, tmp_path):
-    live.ends["a_site_is_lost"].result()
-    _, firing = live.watches["a_site_is_lost"].moments["lost"]
-    elsewhere = {"alertname": "RedoubtPeerUnreachable", "job": "a_site_is_lost", "region": EAST, "peer": WEST, "site": WEST}
+    live.ends[LOST_SITE].result()
+    _, firing = live.watches[LOST_SITE].moments["lost"]
+    elsewhere = {"alertname": "RedoubtPeerUnreachable", "job": LOST_SITE, "region": EAST, "peer": WEST, "site": WEST}
     body = json.dumps([{"labels": labels} for labels in [*(alert["labels"] for alert in firing), elsewhere]]).encode()
     with alertmanager(tmp_path) as url:
         urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": "application/json"}), timeout=30).close()
