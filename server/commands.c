@@ -34,7 +34,6 @@ static const struct command_family families[] = {
     {"agent", USE, NULL},
     {"login", USE, NULL},
     {"logout", USE, NULL},
-    {"whoami", USE, NULL},
     {"machine", USE, "Enrol machines, so that they need no permanent key"},
     {"status", OPERATE, NULL},
     {"console", OPERATE, NULL},
@@ -70,6 +69,7 @@ static const struct command_family families[] = {
     {"metrics", NULL, NULL},
     {"operations", NULL, NULL},
     {"version", NULL, NULL},
+    {"whoami", NULL, NULL},
 };
 
 /* ---- Iterating ---- */

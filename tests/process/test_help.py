@@ -38,7 +38,11 @@ def commands():
 
 
 def options_of(arguments):
-    return set(re.findall(r"--[a-z0-9-]+", arguments))
+    """The usage line leaves out the options that go with --endpoint. `--region` is short for `--regions` where that exists."""
+    options = set(re.findall(r"--[a-z0-9-]+", arguments))
+    if "--config FILE | --endpoint URL" in arguments:
+        options |= {"--profile", "--ca"} if "--regions" in options else {"--profile", "--ca", "--region"}
+    return options
 
 
 # ---- man pages ----
