@@ -137,6 +137,7 @@ static void test_what_nobody_brings_is_given_up(void **state) {
     assert_readable_at(older, "before");
     stop(away);
     create("later");
+    assert_readable_at(first, "later"); /* it may be a follower by now, which applies later */
     stop(older);
     stop(first);
     store_copy(older, ".copy", "");
