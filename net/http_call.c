@@ -296,7 +296,7 @@ static void take_asked(CURL *easy, const char *name, char out[HTTP_ASKED]) {
 /* OpenSSL checks the chain, and libcurl checks the name afterwards. If no error of the chain is
  * recorded, the name was therefore wrong. */
 static const char *distrust_of(CURL *easy) {
-    enum { NO_ERROR_MAX = 1 }; /* libcurl reports 0 or 1 then */
+    enum { NO_ERROR_MAX = 1 }; /* libcurl reports 0 or 1 if the chain has no error */
     long result = 0;
 
     (void)curl_easy_getinfo(easy, CURLINFO_PROXY_SSL_VERIFYRESULT, &result);

@@ -207,7 +207,7 @@ static const struct command_family *find_family(const char *word) {
     return family;
 }
 
-/* People try these words, which resemble another command more than the one that they mean. */
+/* Fixed suggestions for unknown commands whose closest match by spelling would be the wrong one. */
 static const struct {
     const char *family, *word, *meant;
 } synonyms[] = {

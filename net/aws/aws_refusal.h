@@ -15,7 +15,7 @@ struct aws_refusal {
     const char *message;
 };
 
-/* `body` may be NULL. */
+/* `response` may be NULL. */
 struct aws_refusal aws_refusal_read(long status, const json_t *response);
 
 #endif

@@ -25,9 +25,9 @@ struct group_message {
     const Redoubt__GroupLog *log;
     const Redoubt__GroupPeer *to;
     uint64_t head;
-    uint64_t after; /* the page begins after this stamp */
-    size_t share;   /* unless it is 0, a page of GROUP_PAGE_FLIGHT_BYTES ends at so many items */
-    int64_t now_ms; /* not later than the view */
+    uint64_t after;     /* the page begins after this stamp */
+    size_t share;       /* the item limit once a page has GROUP_PAGE_FLIGHT_BYTES, or 0 for none */
+    int64_t now_ms;     /* not later than the view */
     bool is_to_witness; /* this region is a full member, and seals the message */
     bool has_page;      /* otherwise the message is only a report */
     bool sends_pending; /* a last page also has the names that the member has asked for */

@@ -50,8 +50,8 @@ static bool is_loaded(const struct group_window *window) {
     return window->n > GROUP_WINDOW_BURST && group_window_bytes(window) > LOADED_BYTES;
 }
 
-/* Even spacing keeps the window from filling early in a round trip and stalling for the rest.
- * Under load half as many pages leave, because each page costs two commits. */
+/* Pages are spread evenly over a round trip, because a burst would fill the window and delay later
+ * writes. Under load the interval doubles, because each page costs two commits. */
 uint64_t group_window_next_ms(const struct group_window *window, size_t awaited, size_t groups) {
     const uint64_t spacing_ms =
         round_trip_ms(window) * groups * (is_loaded(window) ? 2 : 1) / GROUP_WINDOW_PAGES;

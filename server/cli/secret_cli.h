@@ -13,7 +13,7 @@
 MUSTCHECK enum errc secret_cli_open(struct cli *cli, bool takes_key,
                                     const atomic_bool *is_cancelled, struct secret_reference *ret,
                                     struct app_client **ret_client, struct err *err);
-/* Sends a request about `id`. `verb` describes the request in an error. */
+/* Sends `request`. If it fails, the error message begins with "cannot <verb> <id>". */
 MUSTCHECK enum errc secret_cli_call(struct app_client *client, const struct app_request *request,
                                     const char *verb, const char *id, json_t **ret,
                                     struct err *err);

@@ -36,8 +36,8 @@ static void report_rollback(struct cli *cli, const json_t *secret) {
     }
 }
 
-/* A finished rotation can leave AWSPENDING on the current version. After a rollback, that label
- * would mean an unfinished rotation, which the next scheduled one would continue. */
+/* Removes AWSPENDING from the version that is being rolled back. If the label stayed, the next
+ * rotation would treat that version as unfinished and make it current again. */
 static enum errc remove_pending(struct app_client *client, const json_t *secret,
                                 const char *current, struct err *err) {
     AUTO(json_text_release)

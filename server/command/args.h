@@ -88,8 +88,8 @@ struct arg {
 
 #define CONFIG_FOLDER            "/etc/redoubt"
 
-/* Declares the options that go with --endpoint. They are passed to signed_client.h, and arg_*()
- * does not find them. */
+/* Declares --region, --profile and --ca for a command that has --endpoint. The parser hands their
+ * values directly to the HTTP client (signed_client.h), so a command cannot read them itself. */
 #define OPT_SIGNING                                                                                \
     OPT(ARG_REGION, "region", "REGION",                                                            \
         "The server's region, instead of the one in AWS's settings", IS_FOR_SIGNING),              \

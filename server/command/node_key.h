@@ -6,8 +6,8 @@
 #include "net/aws/aws_key.h"
 #include "server/config/config.h"
 
-/* Sets the empty *ret to the first key in the node's credentials file. Without such a key, the
- * unsealed node issues a temporary one. The caller must call aws_key_fini, even after an error. */
+/* Gets the first access key in the node's credentials file, or else a temporary key from the node,
+ * which must be unsealed. *ret must start empty. Call aws_key_fini on it, even after an error. */
 MUSTCHECK enum errc node_key_get(const struct config *config, struct aws_key *ret, struct err *err);
 
 #endif

@@ -38,7 +38,7 @@ int group_ballot_compare(const Redoubt__GroupBallot *a, const Redoubt__GroupBall
 
 /* Returns the hash by which tickets and receipts refer to a secret's name. */
 uint64_t group_name_hash(const char *name);
-/* Returns the hash by which an abridged item refers to a version. */
+/* Returns the hash that a page sends in place of an older version that the member already has. */
 uint64_t group_version_hash(const Redoubt__Version *version);
 
 enum group_ack {

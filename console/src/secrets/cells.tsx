@@ -102,7 +102,7 @@ function ReplicaState({ replica: { Region, Status: status }, name }: { replica: 
 
 export function RegionsCell({ entry, region }: { entry: Entry; region: string }) {
   const all = replicasOf(entry);
-  // All secrets of a group have the same regions, so the group's name stands for the members that are in sync.
+  // If every listed replica of a group's secret is in sync, the cell says so once instead of listing the regions.
   const isRoutine = entry.FailoverGroup !== undefined && all.length > 0 && all.every(({ Status: status }) => status === "InSync");
   const replicas = isRoutine ? [] : all;
   const more = replicas.slice(REPLICAS_SHOWN);

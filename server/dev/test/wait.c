@@ -1,4 +1,4 @@
-/* The verb `wait` (docs/reference/test-mode.md), and its conditions `ready` and `primary`. */
+/* Test mode's `wait` request, with the conditions `ready` and `primary`. */
 #include "server/dev/test/wait.h"
 
 #include "server/dev/test/control_body.h"
