@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import time
@@ -59,6 +60,11 @@ def install(packages: list[str]) -> None:
         raise BuildError(f"the installation of {' '.join(packages)} failed")
 
 
+def compiler_launcher() -> str:
+    """Returns ccache as a CMake list, if it is installed. The settings let all clones share their objects."""
+    return f"env;CCACHE_BASEDIR={os.getcwd()};CCACHE_NOHASHDIR=1;CCACHE_DEPEND=1;ccache" if shutil.which("ccache") else ""
+
+
 def find_cause(output: str) -> list[str]:
     """Prefers the error lines of pytest, Node.js, cmocka and the sanitizers to the end of the output."""
     errors = list(dict.fromkeys(ERROR_LINE.findall(output)))
@@ -97,7 +103,8 @@ class Build:
         self.preset = preset
         self.folder = pathlib.Path("build" if preset == "release" else f"build-{preset}").resolve()
         install(TOOLCHAINS.get(preset, []))
-        call(f"the configuration of the {preset} build", "cmake", "--preset", preset, "-DBUILD_TESTING=ON")
+        call(f"the configuration of the {preset} build", "cmake", "--preset", preset, "-DBUILD_TESTING=ON",
+             f"-DCMAKE_C_COMPILER_LAUNCHER={compiler_launcher()}")
 
     def select(self, title: str, options: list[str]) -> "Stage":
         listing = call("ctest's list of tests", "ctest", "--test-dir", self.folder, *options, "--show-only=json-v1")
