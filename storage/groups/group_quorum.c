@@ -144,3 +144,38 @@ bool group_majority_has(const Redoubt__Group *group, const Redoubt__GroupLog *lo
     ticket.stamp = stamp;
     return group_ticket_check(group, log, &ticket, NULL) == GROUP_ACK_STORED;
 }
+
+bool group_peer_confirms_config(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
+    return group_peer_agrees(group, peer) && peer->version == group->config->version &&
+           group_peer_acknowledges(group, peer);
+}
+
+/* The majorities of two configurations that differ in one voter overlap. A second change is safe
+ * when a majority has the present configuration in this epoch, and all earlier changes (Schultz et
+ * al., "Design and Analysis of a Logless Dynamic Reconfiguration Protocol", 2021). */
+bool group_may_change_voters(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                             const char *primary) {
+    const Redoubt__GroupReceipts *receipts = log->receipts;
+    size_t votes = group_has_voter(group->config, primary) ? 1 : 0;
+
+    for (size_t i = 0; receipts != NULL && i < receipts->n_items; i++) {
+        const Redoubt__GroupReceipt *receipt = receipts->items[i];
+        const Redoubt__GroupPeer *peer = group_peer(log, receipt->region);
+        votes += peer != NULL && group_peer_confirms_config(group, peer) && receipt->has_through &&
+                 receipt->through >= receipts->anchor && receipt->doubted == 0;
+    }
+    return !group->config->acks_majority ||
+           (group->config->removing == NULL && votes >= group_majority(group->config));
+}
+
+const char *group_removed_voter(const Redoubt__GroupConfig *config,
+                                const Redoubt__GroupConfig *wanted) {
+    for (size_t i = 0; i < group_count_participants(config); i++) {
+        const Redoubt__GroupMember *member = group_participant(config, i);
+
+        if (!member->is_joining && group_find_participant(wanted, member->region) == NULL) {
+            return member->region;
+        }
+    }
+    return NULL;
+}

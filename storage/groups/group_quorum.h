@@ -57,4 +57,13 @@ enum group_ack group_ticket_check(const Redoubt__Group *group, const Redoubt__Gr
  * may lack secrets that they cannot store. */
 bool group_majority_has(const Redoubt__Group *group, const Redoubt__GroupLog *log, uint64_t stamp);
 
+/* Returns true if the peer acknowledges writes, and has the primary's epoch and configuration. */
+bool group_peer_confirms_config(const Redoubt__Group *group, const Redoubt__GroupPeer *peer);
+/* Returns true if the primary, whose records these are, may add or remove one voter. */
+bool group_may_change_voters(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                             const char *primary);
+/* Returns a voter of `config` that `wanted` lacks, or NULL. The result borrows from `config`. */
+const char *group_removed_voter(const Redoubt__GroupConfig *config,
+                                const Redoubt__GroupConfig *wanted);
+
 #endif

@@ -9,6 +9,7 @@ import botocore.exceptions
 import pytest
 
 import groups
+import simulator
 from administrator import records
 from cluster import ACCOUNT, REGIONS, Cluster, eventually
 from groups import EAST, EUROPE, GROUP, WEST
@@ -268,6 +269,18 @@ def test_the_identities_follow_the_members_and_options_of_the_group():
         eventually(lambda: groups.run(cluster, WEST, "failover-group", "show", IDENTITIES).returncode == 1, what="the end of the group")
         create_user(cluster, EUROPE, "after")
         expect_users(cluster, {"through-the-former-home", "after"}, cluster.regions)
+
+
+@pytest.mark.only_simulated
+def test_a_removal_waits_until_a_majority_has_the_change_before_it():
+    """`redoubt protect --without` runs these commands back to back. The second one arrives before the other member has stored the first."""
+    with deployment() as cluster:
+        cluster.kill(EUROPE)
+        simulator.set_disk(cluster.simulated_host(WEST), 0.4)
+        groups.command(cluster, EAST, "failover-group", "update", GROUP, "--no-automatic")
+        groups.command(cluster, EAST, "failover-group", "update", GROUP, "--remove-region", EUROPE)
+        simulator.set_disk(cluster.simulated_host(WEST))
+        assert groups.show(cluster, WEST)["regions"] == f"{EAST},{WEST}"
 
 
 def test_a_region_outside_the_group_follows_a_failover_and_can_become_the_home():

@@ -13,6 +13,7 @@
 enum {
     MAPPINGS_TEXT = 8192,         /* both kinds fit into one request; an update can add more */
     MAJORITY_WAIT_MS = 20 * 1000, /* leaves time for two surveys within LIMIT_ADMIN_MS */
+    REMOVAL_WAIT_MS = 5 * 1000,
 };
 
 /* `regions` is "A,B,C". group_mappings.h describes the mappings. */
@@ -505,6 +506,25 @@ static enum errc change_members(struct task *task, Redoubt__GroupConfig *config)
     return in->remove_region[0] != '\0' ? remove_member(task, config, in->remove_region) : OK;
 }
 
+/* The primary removes no voter until a majority has its configuration. That takes a round trip
+ * after every update and takeover, so a command that follows one of them waits for it. */
+static bool removal_must_wait(struct task *task, const struct member_state *primary) {
+    struct change *change = task->work;
+    const Redoubt__GroupConfig *wanted = change->checks.config;
+    const uint64_t now_ms = world_mono_ms(task->service->world);
+
+    change->until_ms = change->until_ms != 0 ? change->until_ms : now_ms + REMOVAL_WAIT_MS;
+    return now_ms < change->until_ms && wanted->acks_majority &&
+           group_removed_voter(change->before, wanted) != NULL &&
+           !group_may_change_voters(primary->group, primary->log, primary->region);
+}
+
+static task_fn update_surveyed;
+
+static enum errc survey_again(struct task *task) {
+    return group_survey_run(task, update_surveyed);
+}
+
 static enum errc update_surveyed(struct task *task) {
     const struct in *in = task->in;
     struct group_checks *checks = task->work;
@@ -514,7 +534,7 @@ static enum errc update_surveyed(struct task *task) {
     if (!group_survey_state(&checks->survey, checks->primary)->answers &&
         checks->survey.awaited == NULL) {
         checks->survey.awaited = checks->primary;
-        return group_survey_run(task, update_surveyed);
+        return survey_again(task);
     }
     if (!group_survey_is_led_by(&checks->survey, checks->primary)) {
         return err_set(task->err, ERR_INVALID_REQUEST,
@@ -549,6 +569,9 @@ static enum errc update_surveyed(struct task *task) {
     code = code == OK ? check_new_options(task) : code;
     if (code != OK) {
         return code;
+    }
+    if (!admin_how_has(in->how, "dry-run") && removal_must_wait(task, primary)) {
+        return task_pause(task, GROUP_POLL_MS, survey_again);
     }
     const bool adds_witness = checks->config->n_witnesses > group->config->n_witnesses;
 

@@ -442,7 +442,8 @@ static void group_fence(struct group_work *work, const Redoubt__GroupPeer *peer,
 static void make_voter(struct group_work *work, Redoubt__GroupMember *member) {
     Redoubt__GroupConfig *config = work->group->config;
 
-    if (member != NULL && member->is_joining && group_may_change_voters(work)) {
+    if (member != NULL && member->is_joining &&
+        group_may_change_voters(work->group, work->log, work->context->region)) {
         FIELD_SET(member, is_joining, false);
         FIELD_SET(config, version, config->version + 1);
         group_receipts_sync(work);

@@ -114,29 +114,6 @@ void group_receipt_put(struct group_work *work, const Redoubt__GroupPeer *peer) 
     }
 }
 
-static bool confirms_config(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
-    return group_peer_agrees(group, peer) && peer->version == group->config->version &&
-           group_peer_acknowledges(group, peer);
-}
-
-/* The majorities of two configurations that differ in one voter overlap. A second change is safe
- * when a majority has the present configuration in this epoch, and all earlier changes (Schultz et
- * al., "Design and Analysis of a Logless Dynamic Reconfiguration Protocol", 2021). */
-bool group_may_change_voters(const struct group_work *work) {
-    const Redoubt__Group *group = work->group;
-    const Redoubt__GroupReceipts *receipts = work->log->receipts;
-    size_t votes = count_own_vote(work);
-
-    for (size_t i = 0; receipts != NULL && i < receipts->n_items; i++) {
-        const Redoubt__GroupReceipt *receipt = receipts->items[i];
-        const Redoubt__GroupPeer *peer = group_peer(work->log, receipt->region);
-        votes += peer != NULL && confirms_config(group, peer) && receipt->has_through &&
-                 receipt->through >= receipts->anchor && receipt->doubted == 0;
-    }
-    return !group->config->acks_majority ||
-           (group->config->removing == NULL && votes >= group_majority(group->config));
-}
-
 /* The removed voter may have taken over with the promise of a member that was then restored. That
  * member must go on asking it, until a majority that knows its promises has stored the removal. */
 void group_confirm_removal(struct group_work *work) {
@@ -144,7 +121,7 @@ void group_confirm_removal(struct group_work *work) {
     size_t votes = count_own_vote(work);
 
     for (size_t i = 0; i < work->log->n_peers; i++) {
-        votes += confirms_config(work->group, work->log->peers[i]) ? 1 : 0;
+        votes += group_peer_confirms_config(work->group, work->log->peers[i]) ? 1 : 0;
     }
     if (config->removing != NULL && votes >= group_majority(config)) {
         text_set(&config->removing, NULL);

@@ -13,8 +13,6 @@
 void group_receipts_sync(struct group_work *work);
 /* Records a member's response, which agrees with this primary's epoch. */
 void group_receipt_put(struct group_work *work, const Redoubt__GroupPeer *peer);
-/* Returns true if the primary may add or remove one voter. */
-bool group_may_change_voters(const struct group_work *work);
 /* Clears GroupConfig.removing if a majority has the configuration. Only the primary calls it. */
 void group_confirm_removal(struct group_work *work);
 

@@ -142,21 +142,9 @@ static void set_former_members(Redoubt__GroupConfig *next, const Redoubt__GroupC
     }
 }
 
-static const char *removed_voter(const Redoubt__GroupConfig *config,
-                                 const Redoubt__GroupConfig *wanted) {
-    for (size_t i = 0; i < group_count_participants(config); i++) {
-        const Redoubt__GroupMember *member = group_participant(config, i);
-
-        if (!member->is_joining && group_find_participant(wanted, member->region) == NULL) {
-            return member->region;
-        }
-    }
-    return NULL;
-}
-
 static void change_config(struct group_work *work, const Redoubt__GroupConfig *wanted) {
     const Redoubt__GroupConfig *config = work->group->config;
-    const char *removed = removed_voter(config, wanted);
+    const char *removed = group_removed_voter(config, wanted);
     Redoubt__GroupConfig *next = message_copy(&wanted->base);
 
     FIELD_SET(next, version, config->version + 1);
@@ -179,7 +167,7 @@ static void group_update(struct group_work *work, const Redoubt__GroupOrder *ord
     const Redoubt__Group *other = groups_find_overlap(work->groups, wanted, work->group->id);
     const Redoubt__GroupConfig *config = work->group->config;
     const size_t changes = count_missing(wanted, config) + count_missing(config, wanted);
-    const char *removed = removed_voter(config, wanted);
+    const char *removed = group_removed_voter(config, wanted);
 
     if (wanted->version != config->version) {
         refuse_default(result, ERR_OUTDATED);
@@ -197,7 +185,8 @@ static void group_update(struct group_work *work, const Redoubt__GroupOrder *ord
         refuse(result, ERR_INVALID_REQUEST,
                "%s is the primary of %s. Switch over to another member before you remove it.",
                work->context->region, config->name);
-    } else if (wanted->acks_majority && removed != NULL && !group_may_change_voters(work)) {
+    } else if (wanted->acks_majority && removed != NULL &&
+               !group_may_change_voters(work->group, work->log, work->context->region)) {
         refuse(result, ERR_INVALID_REQUEST,
                "No member of %s can be removed until a majority has the group's configuration and "
                "all of its secrets. Try again when the members are in sync. If that majority is "
