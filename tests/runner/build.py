@@ -62,7 +62,7 @@ def install(packages: list[str]) -> None:
 
 def compiler_launcher() -> str:
     """Returns ccache as a CMake list, if it is installed. The settings let all clones share their objects."""
-    return f"env;CCACHE_BASEDIR={os.getcwd()};CCACHE_NOHASHDIR=1;CCACHE_DEPEND=1;ccache" if shutil.which("ccache") else ""
+    return f"env;CCACHE_BASEDIR={os.getcwd()};CCACHE_NOHASHDIR=1;ccache" if shutil.which("ccache") else ""
 
 
 def find_cause(output: str) -> list[str]:
