@@ -36,9 +36,13 @@ function pageOf({ kind = "", region }: Problem): Finding["page"] {
 
 const CONSEQUENCE = /^(group_member_silent|group_lag|peer_unreachable|replication_lag|replicas_unconfirmed|key_exchange_failing)$/;
 
+export function lostRegions(problems: readonly Problem[]): string[] {
+  return problems.filter(({ kind }) => kind === "region_down").map(({ region }) => region);
+}
+
 /** Leaves out the problems that other regions have only because a region is lost, which is a problem of its own. */
 export function causesOf(problems: readonly Problem[]): Problem[] {
-  const lost = problems.filter(({ kind }) => kind === "region_down").map(({ region }) => region);
+  const lost = lostRegions(problems);
   return problems.filter(({ kind = "", what }) => !CONSEQUENCE.test(kind) || !what.split(/[^\w-]/).some((word) => lost.includes(word)));
 }
 

@@ -2,12 +2,13 @@
 import type { ComponentChildren } from "preact";
 import { Button, CopyButton, LinkButton, listOf, messageOf, plural, Status as StatusIcon, Time, type Tone, TONE_ICONS } from "../design";
 import { groupsOf, takesWrites } from "../failover/summary";
-import { causesOf, type Finding, mergeFindings, splitFix } from "./findings";
+import { causesOf, type Finding, lostRegions, mergeFindings, splitFix } from "./findings";
 import type { LinkView } from "./links";
 import type { RegionView } from "./model";
 import { reportsOf, type Status } from "./status";
 
 const PROBLEMS_UNFOLDED = 4;
+const PARTLY_CHECKED = "The deployment was only partly checked, because the node that answered runs an older release.";
 
 interface BannerProps {
   tone: Tone;
@@ -87,7 +88,7 @@ function Folded({ title, children }: { title: string; children: ComponentChildre
 /** After the loss of a site, the first question is whether clients can still write. */
 function outageHeadline(status: Status, problems: readonly Finding[]): BannerProps | undefined {
   const reports = reportsOf(status);
-  const lost = status.problems.filter(({ kind }) => kind === "region_down").map(({ region }) => region);
+  const lost = lostRegions(status.problems);
   const groups = groupsOf(reports);
   if (lost.length === 0 || groups.length === 0) {
     return undefined;
@@ -96,26 +97,29 @@ function outageHeadline(status: Status, problems: readonly Finding[]): BannerPro
   const moves = groups
     .filter((group) => lost.includes(group.former_primary ?? "") && takesWrites(group, reports))
     .map(({ name, primary = "" }) => `${name} has failed over to ${primary}. `);
-  const writes = stopped.length > 0 ? `No writes in ${listOf(stopped)}` : "Every failover group takes writes";
+  // A group whose members are all down is in no report, so the title counts the groups instead of speaking for all of them.
+  const working = `${plural(groups.length, "failover group")} ${groups.length > 1 ? "take" : "takes"} writes`;
+  const writes = stopped.length > 0 ? `No writes in ${listOf(stopped)}` : working;
+  const partly = status.notices === undefined ? ` ${PARTLY_CHECKED}` : "";
   const isContained = stopped.length === 0 && problems.filter(({ isUrgent }) => isUrgent).length <= lost.length;
   return {
     tone: isContained ? "warn" : "bad",
     title: `${writes}, ${stopped.length > 0 ? "and" : "but"} ${listOf(lost)} ${lost.length > 1 ? "are" : "is"} down`,
-    about: `${moves.join("")}Secrets outside the groups cannot be written if their primary is down.`,
+    about: `${moves.join("")}Other secrets cannot be written if their primary is down.${partly}`,
   };
 }
 
 function headline(status: Status, problems: readonly Finding[], regions: readonly RegionView[], links: readonly LinkView[]): BannerProps {
   const total = problems.length + (status.problems_omitted ?? 0);
   const urgent = problems.filter(({ isUrgent }) => isUrgent).length;
-  const partly = "The deployment was only partly checked, because the node that answered runs an older release.";
   if (total > 0) {
     const some = urgent === 0 ? "None is urgent." : `${urgent} ${urgent === 1 ? "is" : "are"} urgent.`;
     const about = total > 1 ? some : urgent > 0 ? "It is urgent." : "It is not urgent.";
-    return { tone: urgent > 0 ? "bad" : "warn", title: plural(total, "problem"), about: status.notices === undefined ? partly : about };
+    const tone = urgent > 0 ? "bad" : "warn";
+    return { tone, title: plural(total, "problem"), about: status.notices === undefined ? PARTLY_CHECKED : about };
   }
   if (status.notices === undefined) {
-    return { tone: "warn", title: "Partly checked", about: partly };
+    return { tone: "warn", title: "Partly checked", about: PARTLY_CHECKED };
   }
   const doubtful = links.filter(({ connection }) => connection.tone !== "good").length;
   if (doubtful > 0) {

@@ -1,6 +1,6 @@
 // The cells of one secret's row.
 import { ArrowLeftRight, Clock, Copy, RefreshCw, Trash2 } from "lucide-preact";
-import { Badge, Status, Time } from "../design";
+import { Badge, plural, Status, Time } from "../design";
 import type { Replica } from "../secret/description";
 import { accountOf } from "../secret/identity";
 import { href } from "../shell/route";
@@ -102,7 +102,7 @@ function ReplicaState({ replica: { Region, Status: status }, name }: { replica: 
 
 export function RegionsCell({ entry, region }: { entry: Entry; region: string }) {
   const all = replicasOf(entry);
-  // If every listed replica of a group's secret is in sync, the cell says so once instead of listing the regions.
+  // A group's secret usually has the same replicas as its neighbours, so the cell only counts them. The group may have more members.
   const isRoutine = entry.FailoverGroup !== undefined && all.length > 0 && all.every(({ Status: status }) => status === "InSync");
   const replicas = isRoutine ? [] : all;
   const more = replicas.slice(REPLICAS_SHOWN);
@@ -120,7 +120,7 @@ export function RegionsCell({ entry, region }: { entry: Entry; region: string })
       ))}
       {isRoutine && (
         <Status tone="good" title={all.map(({ Region }) => Region).join(", ")}>
-          In sync
+          {plural(all.length, "replica")} in sync
         </Status>
       )}
       {more.length > 0 && (
