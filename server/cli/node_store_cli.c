@@ -26,6 +26,8 @@ static enum errc run_stopped(struct cli *cli, struct err *err) {
     if (code == OK) {
         member_set_text(cli->request, "id", node_id_text(node.id, id));
         cli_sentence(cli, cli->command->success, NULL);
+        out_text(cli, "node", id);
+        out_text(cli, "region", cli->server.config->region);
     }
     data_hand_over(cli->server.config->data);
     return code;
@@ -75,12 +77,18 @@ static enum errc join(struct cli *cli, const struct local_node *node, struct err
     return code;
 }
 
+#define MOVED_STORE "The old store was moved to %s. Delete it when you no longer need it.\n"
+
 static void print_moved(const char *path) {
-    print(stdout, "The old store was moved to %s. Delete it when you no longer need it.\n", path);
+    print(stdout, MOVED_STORE, path);
+}
+
+static void note_moved(const char *path) {
+    print(stderr, MOVED_STORE, path);
 }
 
 static enum errc rebuild(struct cli *cli, const struct local_node *node, struct err *err) {
-    return join_again(node, arg_text(cli, "address"), print_moved, err);
+    return join_again(node, arg_text(cli, "address"), cli->is_json ? note_moved : print_moved, err);
 }
 
 static enum errc check_recover(struct cli *cli, struct err *err) {
@@ -120,7 +128,7 @@ const struct command node_store_commands[] = {
      .args = ARGS(OPT_NODE,
                   OPT(ARG_TEXT, "members", "ID=RAFT,PEER;...",
                       "The founding nodes; run the same command on each (default: only this node)"),
-                  NODE_IGNORED),
+                  OPT_JSON, NODE_IGNORED),
      .example = "--config redoubt.conf",
      .run = run_stopped,
      .data = &(const struct store_change){NODE_ID_RANDOM, bootstrap},
@@ -132,7 +140,7 @@ const struct command node_store_commands[] = {
          OPT(ARG_TEXT, "address", "HOST:PEERPORT", "The peer listener of any member", IS_REQUIRED),
          OPT(ARG_FILE, "token-file", "FILE|-", "The token from `node token`", IS_REQUIRED),
          OPT(ARG_TEXT, "ca-sha256", "HEX", "The CA's fingerprint from `node token`", IS_REQUIRED),
-         OPT_SWITCH("learner", "Do not vote until `node promote`"), NODE_IGNORED),
+         OPT_SWITCH("learner", "Do not vote until `node promote`"), OPT_JSON, NODE_IGNORED),
      .example = "--address node1:7500 --token-file token.txt --ca-sha256 \"$CA_SHA256\"",
      .run = run_stopped,
      .data = &(const struct store_change){NODE_ID_CERTIFICATE_OR_RANDOM, join},
@@ -156,7 +164,7 @@ const struct command node_store_commands[] = {
      .args = ARGS(OPT_NODE,
                   OPT(ARG_TEXT, "address", "HOST:PEERPORT",
                       "A member's peer listener (default: the last known members)"),
-                  NODE_IGNORED),
+                  OPT_JSON, NODE_IGNORED),
      .example = "--address node1:7500",
      .run = run_stopped,
      .data = &(const struct store_change){NODE_ID_CERTIFICATE, rebuild},
@@ -167,7 +175,7 @@ const struct command node_store_commands[] = {
      .args = ARGS(OPT_NODE,
                   OPT(ARG_TEXT, "force-single", RECOVER_WORD,
                       "Accept the loss of writes that this node has not received"),
-                  NODE_IGNORED),
+                  OPT_JSON, NODE_IGNORED),
      .example = "--force-single " RECOVER_WORD,
      .check = check_recover,
      .run = run_stopped,

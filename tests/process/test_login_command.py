@@ -100,6 +100,7 @@ def test_a_login_is_used_refreshed_and_ended(region, env, tmp_path, nowhere):
     assert "has not ended" in refusal(env, "logout", "--endpoint", nowhere, "--timeout", "1") and cache.exists()
     assert b"ended on the server" in run(env, "logout").stdout and not cache.exists()
     assert "redoubt login" in refusal(env, "secret", "get", "db") and b"not logged in" in run(env, "logout").stdout
+    assert json.loads(run(env, "logout", "--json").stdout) == {"was_logged_in": False}
     cache.write_text(copy)
     message = refusal(env, "secret", "get", "db")
     assert "signed out" in message and "redoubt login" in message

@@ -126,6 +126,13 @@ def test_a_refused_invitation_does_not_extend_the_role(site, tmp_path):
     assert "not authorized" in host.refusal("secret", "get", "app/db-admin")
 
 
+def test_enrol_and_renew_print_json(site, tmp_path):
+    host = Host(tmp_path / "scripted")
+    enrolled = json.loads(host.run("machine", "enrol", "--json", data=invite(site.env, "scripted").encode()))
+    renewed = json.loads(host.run("machine", "renew", "--json"))
+    assert enrolled["name"] == renewed["name"] == "scripted" and renewed["expires_ms"] >= enrolled["expires_ms"]
+
+
 def test_an_invitation_works_once(site, tmp_path):
     replaced, invitation = invite(site.env, "once"), invite(site.env, "once")
     assert site.row("once")["state"] == "invited"

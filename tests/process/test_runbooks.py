@@ -1,12 +1,14 @@
 """The runbooks of docs/nodes.md as an operator follows them, with real processes, while clients work: a lost node, nodes that come and
 go, leadership that is handed over; an upgrade is test_upgrade.py. REDOUBT_SEED replays the choices of a run (not its timing)."""
+import json
 import random
 import shutil
+import subprocess
 import time
 
 import pytest
 
-from cluster import eventually
+from cluster import BINARY, eventually
 from runbook import REGION, SEED, Load, assert_same_on, join, members, new_token, peer_port, put_some, region, status, wait_voter
 from timing import assert_duration
 
@@ -62,7 +64,8 @@ def test_lost_node(three):
         three.kill(second)
         damage(three.node_data(second) / "store")
         assert "server" in three.node_command(first, "rebuild", fails=True)  # not while it runs
-        three.node_command(second, "rebuild")
+        rebuilt = subprocess.run([BINARY, "node", "rebuild", "--json", "--config", three.config(second)], capture_output=True, text=True, timeout=60)
+        assert json.loads(rebuilt.stdout) == {"node": three.node_id(second), "region": REGION} and "store.damaged-1" in rebuilt.stderr
         assert (three.node_data(second) / "store.damaged-1").is_dir()
         three.start(second, wait=False)
         wait_voter(three, first, second)

@@ -156,7 +156,7 @@ def test_a_witness_is_invited_and_replaced(machines):
     eventually(lambda: is_protected("apps") and is_protected("@identities"), every=0.2)
 
     # A region that is invited later and the witness know each other.
-    c.join(*a.invite(f"{EUROPE}={c.host}"))
+    assert json.loads(c.join(*a.invite(f"{EUROPE}={c.host}"), "--json").stdout) == {"region": EUROPE, "config": str(c.config), "created": True}
     c.start()
     assert re.search(rf"{ASIA} .* witness", c.run("region", "list").stdout) and EUROPE in replacement.run("region", "list").stdout
     a.stop()
