@@ -50,13 +50,10 @@ static enum errc use_node(const struct app_options *options, const char *path,
         return code;
     }
     server_place_access(config, &access);
-    const bool is_ours =
-        config->api_cert[0] != '\0' && tls_verify(config->peer_ca, config->api_cert, NULL) == OK;
+    const char *ca = options->ca != NULL ? options->ca : server_place_authority(config);
 
-    (void)snprintf(settings->ca, sizeof(settings->ca), "%s",
-                   options->ca != NULL ? options->ca
-                   : is_ours           ? config->peer_ca
-                                       : "");
+    ca = ca != NULL ? ca : aws_variable("AWS_CA_BUNDLE");
+    (void)snprintf(settings->ca, sizeof(settings->ca), "%s", ca != NULL ? ca : "");
     (void)snprintf(settings->region, sizeof(settings->region), "%.*s", LIMIT_REGION_NAME,
                    options->region != NULL ? options->region : config->region);
     settings->config = path;

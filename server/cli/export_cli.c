@@ -38,8 +38,9 @@ struct export_job {
 
 static enum errc open_source(struct export_job *job, struct err *err) {
     const struct server *server = &job->cli->server;
-    struct service_options options = {
-        .endpoint = server->endpoint, .region = server->region, .ca = signed_client_ca()};
+    struct service_options options = {.endpoint = server->endpoint,
+                                      .region = server->region,
+                                      .ca = server->config == NULL ? signed_client_ca() : NULL};
     struct sigv4_signer signer;
     char url[URL_MOST];
     size_t n;

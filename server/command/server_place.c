@@ -26,6 +26,12 @@ void server_place_url(const struct config *config, char *out, size_t size) {
                    address);
 }
 
+const char *server_place_authority(const struct config *config) {
+    return config->api_cert[0] != '\0' && tls_verify(config->peer_ca, config->api_cert, NULL) == OK
+               ? config->peer_ca
+               : NULL;
+}
+
 void server_place_access(const struct config *config, struct server_access *ret) {
     const char *const addresses[] = {config->peer_address, config->api_listen, "localhost:"};
 
@@ -35,7 +41,7 @@ void server_place_access(const struct config *config, struct server_access *ret)
         return;
     }
     server_place_url(config, ret->url, sizeof(ret->url));
-    if (config->api_cert[0] == '\0' || tls_verify(config->peer_ca, config->api_cert, NULL) != OK) {
+    if (server_place_authority(config) == NULL) {
         return;
     }
     for (size_t i = 0; i < ARRAY_LEN(addresses); i++) {

@@ -13,6 +13,8 @@ enum { SERVER_PLACE_ADDRESS = CONFIG_TEXT + 16 };
 void server_place_local(const char *listen, char out[SERVER_PLACE_ADDRESS]);
 /* Writes the URL of the node's API for clients on this machine. */
 void server_place_url(const struct config *config, char *out, size_t size);
+/* Returns the path of the deployment's CA if that CA issued the API's certificate, or else NULL. */
+const char *server_place_authority(const struct config *config);
 
 /* The API's URL for clients on other machines. [api] url takes precedence. Without it, if the
  * deployment's CA issued the API's certificate, the URL uses a host name from that certificate.

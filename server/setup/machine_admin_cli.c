@@ -7,6 +7,7 @@
 #include "crypto/tls/tls.h"
 #include "crypto/tls/tls_verify.h"
 #include "server/cli/default_account.h"
+#include "server/command/server_place.h"
 #include "server/command/signed_client.h"
 #include "server/setup/machine_invitation.h"
 #include "server/setup/machine_role.h"
@@ -77,14 +78,8 @@ static enum errc probe(const struct endpoint *endpoint, const char *ca, struct e
 
 /* Returns the file of authorities with which this command itself would reach the API, or NULL. */
 static const char *usual_authority(const struct cli *cli) {
-    const struct config *config = cli->server.config;
-
-    if (config == NULL) {
-        return signed_client_ca();
-    }
-    return config->api_cert[0] != '\0' && tls_verify(config->peer_ca, config->api_cert, NULL) == OK
-               ? config->peer_ca
-               : NULL;
+    return cli->server.config != NULL ? server_place_authority(cli->server.config)
+                                      : signed_client_ca();
 }
 
 /* Chooses the CA certificates that the invitation carries, by connecting to the first HTTPS

@@ -96,6 +96,19 @@ def usual():
         yield cluster.start()
 
 
+def test_a_command_on_a_node_takes_a_foreign_authority_from_the_environment():
+    with TlsCluster() as cluster:
+        config, (certificate, key) = cluster.config(REGION), cluster.certificate("company", authority="other")
+        text = config.read_text().replace("tls_cert = node.crt", f"tls_cert = {certificate}")
+        config.write_text(text.replace("tls_key = node.key", f"tls_key = {key}\nurl = {cluster.endpoint(REGION)}"))
+        cluster.start()
+
+        def whoami(**variables):
+            return subprocess.run([BINARY, "whoami", "--config", config], env=variables, capture_output=True, text=True, timeout=60)
+        assert "not from a trusted CA" in whoami().stderr
+        assert ":root" in whoami(AWS_CA_BUNDLE=str(cluster.data / "other.crt")).stdout
+
+
 def test_clients(usual):
     client = usual.client()
     client.create_secret(Name="over/tls", SecretString="v")
