@@ -21,7 +21,7 @@ from cluster import ACCOUNT, BINARY, REGIONS, eventually
 from feed import Watcher, credentials_of
 from groups import EAST, EUROPE, GROUP, WEST
 from test_group_automatic import both_ways, links
-from test_group_home import OUTSIDE, create_group, deployment, isolate, rebuild
+from test_group_home import AUTOMATIC, OUTSIDE, create_group, deployment, isolate, rebuild
 
 pytestmark = pytest.mark.simulated
 
@@ -54,6 +54,32 @@ def lose(cluster, region, survivor=WEST):
     cluster.kill(region)
     eventually(lambda: groups.show(cluster, survivor)["primary"] != region, what="another primary")
     groups.wait_settled(cluster, survivor, without=[region])
+
+
+def test_a_limited_user_rolls_back_at_any_member_while_the_primary_is_cut_off():
+    with deployment(options=(*AUTOMATIC, "--take-keys")) as cluster:
+        key_id = cluster.client(EAST, service="kms").create_key()["KeyMetadata"]["KeyId"]
+        east = cluster.client(EAST, retries=3)
+        arn = east.create_secret(Name="app/keyed", SecretString="good", KmsKeyId=key_id)["ARN"]
+        east.put_secret_value(SecretId=arn, SecretString="bad")
+        operator = create_user(cluster, "operator", {"Effect": "Allow", "Resource": arn, "Action": [
+            "secretsmanager:DescribeSecret", "secretsmanager:UpdateSecretVersionStage"]})
+        reader = create_user(cluster, "reader", {"Effect": "Allow", "Resource": arn, "Action": "secretsmanager:DescribeSecret"})
+
+        def roll_back(key, via):
+            variables = {**cluster.environment(), "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+            return subprocess.run([BINARY, "secret", "rollback", arn, "--endpoint", cluster.endpoint(via)], env=variables, capture_output=True, text=True,
+                                  timeout=120)
+        isolate(cluster, EAST)
+        eventually(lambda: groups.show(cluster, WEST)["primary"] != EAST, what="another primary")
+        groups.wait_settled(cluster, WEST, without=[EAST])
+        assert roll_back(operator, EAST).returncode == 1
+        assert "not authorized" in roll_back(reader, EUROPE).stderr
+        assert roll_back(operator, EUROPE).returncode == 0
+
+        cluster.spoil({})
+        groups.wait_settled(cluster, WEST)
+        assert {cluster.client(EAST, via=via).get_secret_value(SecretId=arn)["SecretString"] for via in REGIONS} == {"good"}
 
 
 # ---- names ----
