@@ -50,7 +50,6 @@ struct work {
     Redoubt__WireBatch *wire; /* owned */
     struct view *view;        /* owned */
     bool takes_parts;         /* the region knows them */
-    bool keeps_overwritten;   /* the region is at LEVEL_OF_OVERWRITTEN */
     bool is_group; /* the batch is a failover group's message, and `items` are its page */
     unsigned region_level;
     Redoubt__InboundItem *items;
@@ -295,7 +294,7 @@ static bool uses_local_key(const struct work *work, const Redoubt__WireItem *wir
     const char *from = work->wire->from_region;
 
     if (local->replica_of == NULL) {
-        return work->keeps_overwritten &&
+        return work->region_level >= LEVEL_OF_OVERWRITTEN &&
                replica_inherits_key(local, from, wire->suffix, wire->kms_key_id) &&
                ((wire->force && !work->context->keeps_names) || name_is_given(local, from));
     }
@@ -537,7 +536,7 @@ static enum errc take_items(struct work *work, struct err *err) {
         work->item_ptrs[i] = &work->items[i];
         item_identify(&work->items[i], wire, work->context->keeps_names);
         work->items[i].has_is_only_copy = work->items[i].is_only_copy =
-            wire->force && work->keeps_overwritten;
+            wire->force && work->region_level >= LEVEL_OF_OVERWRITTEN;
         if (work->region_level >= LEVEL_OF_GROUPS && wire->epoch_ms > 0) {
             FIELD_SET(&work->items[i], epoch_ms, wire->epoch_ms);
             work->items[i].feeders = wire->feeders;
@@ -707,7 +706,6 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
     if (work->context->wants_groups != NULL) {
         *work->context->wants_groups = work->wire->wants_groups && work->context->is_trusted;
     }
-    work->keeps_overwritten = region_level >= LEVEL_OF_OVERWRITTEN;
     work->region_level = region_level;
     work->takes_parts = level >= WIRE_LEVEL_OF_PARTS;
     if (work->wire->group != NULL && region_level >= LEVEL_OF_GROUPS) {
