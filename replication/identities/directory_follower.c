@@ -100,7 +100,12 @@ static void rest(struct directory_follower *follower, uint64_t ms) {
 static void complain(struct directory_follower *follower, const char *reason) {
     if (strcmp(follower->told, reason) != 0) {
         (void)snprintf(follower->told, sizeof(follower->told), "%s", reason);
-        LOG_WARN("directory.copy", F_STR("home", follower->asked), F_STR("detail", reason));
+        if (follower->state == ANSWERED && follower->call->code != OK) {
+            LOG_WARN("directory.copy", F_STR("home", follower->asked), F_STR("detail", reason),
+                     F_STR("reason", follower->call->error));
+        } else {
+            LOG_WARN("directory.copy", F_STR("home", follower->asked), F_STR("detail", reason));
+        }
     }
 }
 
