@@ -148,12 +148,14 @@ def test_the_manual(programs, tmp_path):
     anchor, trust, role, config, trial, revoke = (textwrap.dedent(block) for block in re.findall(r"(?:^    .*\n)+", page, re.MULTILINE))
     with Redoubt.launch(program=BINARY) as instance:
         site = Site(instance)
-        host, words = Host(programs["helper"], site, tmp_path), {"https://secrets.example.com:7401": instance.endpoint}
+        host, words = Host(programs["helper"], site, tmp_path), {"https://secrets.example.com:7400": instance.endpoint}
         instance.client().create_secret(Name="app/db", SecretString="password")
         path = f"{programs['helper'].parent}:{pathlib.Path(programs['aws']).parent}:{os.environ['PATH']}"
 
         def filled(text):
-            return re.sub("|".join(map(re.escape, words)), lambda match: words[match[0]], text)
+            text = re.sub("|".join(map(re.escape, words)), lambda match: words[match[0]], text)
+            assert "https://secrets." not in text, "the page names an endpoint that the test does not replace"
+            return text
 
         def shell(text, **variables):
             return host.run(["bash", "-ec", f"cd; {filled(text)}"], **{**variables, "PATH": path, "HOME": str(tmp_path), "AWS_PAGER": ""})
