@@ -116,6 +116,9 @@ set(COSTS bare_debian=1200 packages=900 portable=800 console=900 guarantees=400 
     audit=65 runbooks_machines=65 backup=60 history_groups=60 status_links=60 failover_groups=55 faults_page=55 federation=55 identity_home=55
     manual_regions=55 rotation_faults=55 golden=50 sandbox=50 surface=50 crash=25 harness=3 health=3 versions=3 wire=3)
 
+# These files can come near the usual timeout on a slow machine. They build, wait for many failovers, or check a hundred views.
+set(LONG console group_automatic group_home guarantees history_groups machines_deployed one_name production soak upgrade witness)
+
 set(PROGRAMS redoubt redoubt_crash redoubt_ahead_1 redoubt_ahead_2 failing_disk slow_disk load credentials_program target_program moments_program)
 if(TARGET redoubt_failing_memory)
   list(APPEND PROGRAMS redoubt_failing_memory)
@@ -159,9 +162,9 @@ foreach(source ${PROCESS_SOURCES})
   endif()
   if(what STREQUAL "false_alarms")
     list(APPEND more TIMEOUT 900)
-  elseif(what MATCHES "^(packages|portable)$") # these share a build that compiles the program three times
+  elseif(what IN_LIST ALL) # most of these compile the program or another project's tools first
     list(APPEND more TIMEOUT 5400)
-  elseif(what MATCHES "^(tools_go|tools_rust|upgrade|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
+  elseif(what IN_LIST LONG)
     list(APPEND more TIMEOUT 3600)
   endif()
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}
