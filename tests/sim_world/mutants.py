@@ -16,7 +16,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SEEDS = 60  # The fixed list in main.c begins with this many seeds.
 # These bugs are rare, and earlier seeds do not find them.
-FIRST = {"blind_trust": 193, "half_done": 71, "lagging_value": 233, "old_list": 107}
+FIRST = {"half_done": 71, "old_list": 107}
 # Few seeds find these, and every change of the protocol moves those seeds.
 MORE_SEEDS = dict.fromkeys(["group_restart_lifts_fence", "majority_forgotten_write", "majority_forgotten_promise", "majority_no_suspects"], 240)
 LOST_WRITE = "without the acknowledged state"

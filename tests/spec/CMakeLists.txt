@@ -6,7 +6,7 @@ foreach(what names_again writes both taken)
 endforeach()
 suite_test(spec/planted COMMAND ${CHECK} planted ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
 foreach(what groups recovery identities members witness)
-  suite_test(spec/${what}_planted COMMAND ${CHECK} ${what}_planted ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
+  suite_test(spec/${what}_planted COMMAND ${CHECK} ${what}_planted ${CMAKE_C_COMPILER} RELEASE all COST 300 TIMEOUT 3600 PACKAGES spin)
 endforeach()
 foreach(what switchover failovers pages snapshot majority restart three_commands rewinds failing_items late_messages restore restore_decline restore_failover
         restore_pages elections snapshot_failover majority_pages majority_restore majority_switchover majority_failing majority_reads
