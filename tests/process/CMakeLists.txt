@@ -173,3 +173,5 @@ endforeach()
 if(TEST process/false_alarms)
   set_tests_properties(process/false_alarms PROPERTIES RUN_SERIAL ON)
 endif()
+# Beside several other tests, an emulated node cannot finish a TLS handshake within the peers' timeout.
+set_tests_properties(process/portable PROPERTIES PROCESSORS 4)
