@@ -283,6 +283,16 @@ def test_a_removal_waits_until_a_majority_has_the_change_before_it():
         assert groups.show(cluster, WEST)["regions"] == f"{EAST},{WEST}"
 
 
+@pytest.mark.only_simulated
+def test_a_removal_is_refused_if_no_majority_gets_the_change_before_it():
+    with deployment() as cluster:
+        cluster.kill(EUROPE)
+        cluster.kill(WEST)
+        groups.command(cluster, EAST, "failover-group", "update", GROUP, "--no-automatic")
+        with within(7, "the refusal"):
+            assert "until a majority has" in groups.run(cluster, EAST, "failover-group", "update", GROUP, "--remove-region", EUROPE).stderr
+
+
 def test_a_region_outside_the_group_follows_a_failover_and_can_become_the_home():
     with deployment(regions=(*REGIONS, OUTSIDE)) as cluster:
         cluster.kill(EAST)
