@@ -68,8 +68,8 @@ def test_a_limited_user_rolls_back_at_any_member_while_the_primary_is_cut_off():
 
         def roll_back(key, via):
             variables = {**cluster.environment(), "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
-            return subprocess.run([BINARY, "secret", "rollback", arn, "--endpoint", cluster.endpoint(via)], env=variables, capture_output=True, text=True,
-                                  timeout=120)
+            words = [BINARY, "secret", "rollback", arn, "--endpoint", cluster.endpoint(via)]
+            return subprocess.run(words, env=variables, capture_output=True, text=True, timeout=120)
         isolate(cluster, EAST)
         eventually(lambda: groups.show(cluster, WEST)["primary"] != EAST, what="another primary")
         groups.wait_settled(cluster, WEST, without=[EAST])
