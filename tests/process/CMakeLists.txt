@@ -173,5 +173,9 @@ endforeach()
 if(TEST process/false_alarms)
   set_tests_properties(process/false_alarms PROPERTIES RUN_SERIAL ON)
 endif()
-# Beside several other tests, an emulated node cannot finish a TLS handshake within the peers' timeout.
+# Beside four other tests, a node under qemu or ThreadSanitizer may not finish a TLS handshake within the peers' timeout.
 set_tests_properties(process/portable PROPERTIES PROCESSORS 4)
+if(SUITE_BUILD STREQUAL TSAN)
+  get_property(tests DIRECTORY PROPERTY TESTS)
+  set_tests_properties(${tests} PROPERTIES PROCESSORS 2)
+endif()
