@@ -57,12 +57,15 @@ enum group_ack group_ticket_check(const Redoubt__Group *group, const Redoubt__Gr
  * may lack secrets that they cannot store. */
 bool group_majority_has(const Redoubt__Group *group, const Redoubt__GroupLog *log, uint64_t stamp);
 
-/* Returns true if the peer acknowledges writes, and has the primary's epoch and configuration. */
+/* Returns true if the peer counts for the majority of a write, and has reported the same epoch and
+ * the same version of the configuration as `group`. */
 bool group_peer_confirms_config(const Redoubt__Group *group, const Redoubt__GroupPeer *peer);
-/* Returns true if the primary, whose records these are, may add or remove one voter. */
+/* Returns true if the region `primary` may add or remove one voter now. `group` and `log` must be
+ * the records of that region. */
 bool group_may_change_voters(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                              const char *primary);
-/* Returns a voter of `config` that `wanted` lacks, or NULL. The result borrows from `config`. */
+/* Returns the region of a voter that a change from `config` to `wanted` would remove, or NULL. The
+ * result borrows from `config`. */
 const char *group_removed_voter(const Redoubt__GroupConfig *config,
                                 const Redoubt__GroupConfig *wanted);
 

@@ -61,7 +61,7 @@ def install(packages: list[str]) -> None:
 
 
 def compiler_launcher() -> str:
-    """Returns ccache as a CMake list, if it is installed. The settings let all clones share their objects."""
+    """Returns the value of CMAKE_C_COMPILER_LAUNCHER, which is empty without ccache. The variables let all clones share one cache."""
     return f"env;CCACHE_BASEDIR={os.getcwd()};CCACHE_NOHASHDIR=1;ccache" if shutil.which("ccache") else ""
 
 

@@ -506,8 +506,9 @@ static enum errc change_members(struct task *task, Redoubt__GroupConfig *config)
     return in->remove_region[0] != '\0' ? remove_member(task, config, in->remove_region) : OK;
 }
 
-/* The primary removes no voter until a majority has its configuration. That takes a round trip
- * after every update and takeover, so a command that follows one of them waits for it. */
+/* The primary refuses to remove a voter until a majority has confirmed the current configuration.
+ * The confirmation takes a round trip after every update or takeover, so a removal waits for up to
+ * REMOVAL_WAIT_MS. The first call starts that time. */
 static bool removal_must_wait(struct task *task, const struct member_state *primary) {
     struct change *change = task->work;
     const Redoubt__GroupConfig *wanted = change->checks.config;

@@ -97,7 +97,7 @@ function outageHeadline(status: Status, problems: readonly Finding[]): BannerPro
   const moves = groups
     .filter((group) => lost.includes(group.former_primary ?? "") && takesWrites(group, reports))
     .map(({ name, primary = "" }) => `${name} has failed over to ${primary}. `);
-  // A group whose members are all down is in no report, so the title counts the groups instead of speaking for all of them.
+  // No region reports a group whose members are all down. The title therefore gives a number, and does not claim that every group works.
   const working = `${plural(groups.length, "failover group")} ${groups.length > 1 ? "take" : "takes"} writes`;
   const writes = stopped.length > 0 ? `No writes in ${listOf(stopped)}` : working;
   const partly = status.notices === undefined ? ` ${PARTLY_CHECKED}` : "";

@@ -102,7 +102,8 @@ function ReplicaState({ replica: { Region, Status: status }, name }: { replica: 
 
 export function RegionsCell({ entry, region }: { entry: Entry; region: string }) {
   const all = replicasOf(entry);
-  // A group's secret usually has the same replicas as its neighbours, so the cell only counts them. The group may have more members.
+  // The secrets of a group usually have the same replicas, so the cell shows their number instead of repeating the regions in every row.
+  // The number covers only the listed replicas, which can be fewer than the group's members.
   const isRoutine = entry.FailoverGroup !== undefined && all.length > 0 && all.every(({ Status: status }) => status === "InSync");
   const replicas = isRoutine ? [] : all;
   const more = replicas.slice(REPLICAS_SHOWN);
