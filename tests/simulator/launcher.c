@@ -22,6 +22,7 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -64,10 +65,32 @@ static bool enter_namespaces(void) {
             write_file("/proc/self/uid_map", users) && write_file("/proc/self/gid_map", groups));
 }
 
+/* The turn passes fastest on one processor. Linux cannot move two simulations apart that have
+ * chosen the same one, so each simulation claims its processor with a socket that it keeps open. If
+ * all processors are claimed, the simulation stays on the current one. Call this function before
+ * enter_namespaces(), because the socket's name belongs to the network namespace. */
+static void choose_processor(void) {
+    const int claim = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int chosen = sched_getcpu();
+    cpu_set_t set;
+
+    must(sched_getaffinity(0, sizeof(set), &set) == 0, "list the processors");
+    for (int processor = 0; processor < CPU_SETSIZE; processor++) {
+        struct sockaddr_un name = {.sun_family = AF_UNIX};
+        (void)snprintf(name.sun_path + 1, sizeof(name.sun_path) - 1, "simulate-%d", processor);
+        if (CPU_ISSET(processor, &set) && bind(claim, (void *)&name, sizeof(name)) == 0) {
+            chosen = processor;
+            break;
+        }
+    }
+    CPU_ZERO(&set);
+    CPU_SET(chosen, &set);
+    (void)sched_setaffinity(0, sizeof(set), &set);
+}
+
 static void prepare_machine(void) {
     struct ifreq loopback = {.ifr_name = "lo", .ifr_flags = IFF_UP};
     const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    cpu_set_t one;
 
     must(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
              mount("proc", "/proc", "proc", 0, NULL) == 0 &&
@@ -76,11 +99,8 @@ static void prepare_machine(void) {
     must(ioctl(fd, SIOCSIFFLAGS, &loopback) == 0, "start the loopback interface");
     must(personality(ADDR_NO_RANDOMIZE) >= 0, "turn off the randomization of addresses");
 
-    /* The turn passes fastest on one processor, and if the next thread does not preempt the former.
-     * Linux schedules a session as one unit, so other programs cannot delay every single turn. */
-    CPU_ZERO(&one);
-    CPU_SET(sched_getcpu(), &one);
-    (void)sched_setaffinity(0, sizeof(one), &one);
+    /* The turn passes fastest if the next thread does not preempt the former. Linux schedules a
+     * session as one unit, so other programs cannot delay every single turn. */
     (void)sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){.sched_priority = 0});
     (void)setsid();
 
@@ -218,6 +238,7 @@ int main(int argc, char **argv) {
         (void)fprintf(stderr, "usage: [REDOUBT_SEED=N] simulate COMMAND [ARGUMENT...]\n");
         return EXIT_USAGE;
     }
+    choose_processor();
     if (!enter_namespaces()) {
         (void)printf("SKIPPED the simulator cannot create namespaces: %s\n", strerror(errno));
         return EXIT_SKIPPED;

@@ -3,6 +3,7 @@
 #include "library.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -10,6 +11,7 @@
 #include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 enum { FDS_MAX = 1 << 16, PIPE_SIZE = 1 << 20 };
@@ -233,9 +235,16 @@ EXPORT int sync_file_range(int fd, off64_t offset, off64_t len, unsigned flags) 
     return 0;
 }
 
-/* RocksDB reserves room beyond the end of its logs. In /dev/shm that would clear many megabytes. */
+/* RocksDB reserves room beyond the end of its logs. In /dev/shm that would clear many megabytes, so
+ * the call is skipped. On a disk the call is cheap and must be real: a node that finds its
+ * emergency space unallocated fills that space with random bytes. */
 EXPORT int fallocate64(int fd, int mode, off64_t offset, off64_t len) {
-    return mode == FALLOC_FL_KEEP_SIZE ? 0 : REAL(fallocate64)(fd, mode, offset, len);
+    struct statfs disk;
+
+    if (mode == FALLOC_FL_KEEP_SIZE && fstatfs(fd, &disk) == 0 && disk.f_type == TMPFS_MAGIC) {
+        return 0;
+    }
+    return REAL(fallocate64)(fd, mode, offset, len);
 }
 
 EXPORT int fallocate(int fd, int mode, off_t offset, off_t len) {
