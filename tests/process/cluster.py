@@ -37,6 +37,8 @@ WAIT_SECONDS = 30.0
 POLL_SECONDS_MAX = 0.25
 # A server that lacks this variable sets it and executes itself again (server/main.c). Setting it in advance saves that second start.
 BIND_NOW = {"LD_BIND_NOW": "redoubt"}
+# The tests' nodes use OpenSSL's defaults. If the machine's settings prefer the curve P-384, each handshake between nodes takes some 10 ms longer.
+DEFAULT_TLS = {"OPENSSL_CONF": "/dev/null"}
 START_SECONDS = 60  # a sanitizer build on a busy machine
 # Blocks of ports, so far apart that no two have a port in common. Below the ephemeral range, so that no client socket takes one.
 BLOCKS = [start + 100 * i for start in range(10000, 30000, 4000) for i in range(10)]
@@ -276,7 +278,7 @@ class Cluster:
             with open(self.log_path(node), "ab") as log:
                 self.processes[node] = subprocess.Popen(
                     self.command(node),
-                    stdout=log, stderr=log, env={**BIND_NOW, **os.environ, **host, **(env or {})}, preexec_fn=limit if files else None)
+                    stdout=log, stderr=log, env={**BIND_NOW, **DEFAULT_TLS, **os.environ, **host, **(env or {})}, preexec_fn=limit if files else None)
         if wait:
             for name in names or self.places:
                 self.wait_ready(name)

@@ -9,7 +9,7 @@ import subprocess
 import botocore.config
 
 import evidence
-from cluster import BINARY, PORT_STEP, REGIONS, START_SECONDS, create_client, eventually, free_base_port, wait_idle
+from cluster import BINARY, DEFAULT_TLS, PORT_STEP, REGIONS, START_SECONDS, create_client, eventually, free_base_port, wait_idle
 
 
 def read_env(folder):
@@ -35,7 +35,7 @@ class Dev:
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen([*self.program, "dev", "--data", str(self.folder), "--port", str(self.port), "--nodes", str(self.nodes),
                                              "--regions", ",".join(self.regions), *options],
-                                            start_new_session=True, stdout=log, stderr=log)
+                                            env={**DEFAULT_TLS, **os.environ}, start_new_session=True, stdout=log, stderr=log)
         if wait:
             def serves():
                 assert self.process.poll() is None, self.output()

@@ -14,6 +14,7 @@ import { ACCOUNT, REGIONS } from "./names.mjs";
 import { eventually } from "./wait.mjs";
 
 const { REDOUBT } = process.env;
+const DEFAULT_TLS = { OPENSSL_CONF: "/dev/null" }; // cluster.py gives the reason
 const WITHOUT_AWS = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("AWS_")));
 
 /** Regions that run. `address` holds all that another process needs to use them. */
@@ -123,7 +124,7 @@ export async function startRegions(given = {}) {
   let regions;
   let output = "";
   const functions = await startFunctions(() => regions.api);
-  const child = spawn(REDOUBT, commandLine(folder, functions, options), { env: WITHOUT_AWS });
+  const child = spawn(REDOUBT, commandLine(folder, functions, options), { env: { ...DEFAULT_TLS, ...WITHOUT_AWS } });
   const ended = once(child, "close");
   child.stderr.on("data", (bytes) => (output += bytes));
   const stop = async () => {
