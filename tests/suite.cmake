@@ -6,7 +6,8 @@
 #     [PROGRAMS target...]    what must be built first, besides a target that COMMAND begins with
 #     [PACKAGES package...]   Debian packages that the test needs beyond those of `scripts/deps test`
 #     [ENVIRONMENT name=value...] [TIMEOUT seconds]
-#     [COST number])          tests with a higher cost start first; for most tests it is their duration in seconds
+#     [COST number]           tests with a higher cost start first; for most tests it is their duration in seconds
+#     [BACKGROUND])           the test computes for long and has no limit on real time, so it takes the processor time that other tests leave
 find_program(PYTHON /usr/bin/python3 REQUIRED)
 
 if(REDOUBT_FUZZ)
@@ -23,13 +24,32 @@ endif()
 # The cost of unit tests, fuzz corpora and structural lint. They start before all other tests, because most of them take less than a second.
 set(SUITE_FIRST 1000)
 
+# The tests with BACKGROUND start first too, but tests/run lets only one of them run for each processor. They therefore spread over the whole stage.
+# Their share of the processors is small, so their timeout is long.
+set(SUITE_BACKGROUND_COST 10000)
+set(SUITE_BACKGROUND_TIMEOUT 5400)
+
 # This file lists the tests that .ci/run runs in at least one build, for lint/promises.py.
 set(SUITE_IN_CI ${CMAKE_BINARY_DIR}/tests-in-ci.txt)
 file(WRITE ${SUITE_IN_CI} "")
 
 function(suite_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 test "" "RELEASE;DEV;TSAN;CLANG;TIMEOUT;COST" "COMMAND;PROGRAMS;PACKAGES;ENVIRONMENT")
-  add_test(NAME ${name} COMMAND ${test_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  cmake_parse_arguments(PARSE_ARGV 1 test BACKGROUND "RELEASE;DEV;TSAN;CLANG;TIMEOUT;COST" "COMMAND;PROGRAMS;PACKAGES;ENVIRONMENT")
+  list(POP_FRONT test_COMMAND program)
+  if(TARGET ${program})
+    list(APPEND test_PROGRAMS ${program})
+    set(program $<TARGET_FILE:${program}>)
+  endif()
+  list(TRANSFORM test_PROGRAMS REPLACE ".+" "$<TARGET_FILE:\\0>")
+
+  if(test_BACKGROUND)
+    add_test(NAME ${name} COMMAND nice -n 8 ${program} ${test_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+    set_tests_properties(${name} PROPERTIES RESOURCE_GROUPS background:1)
+    math(EXPR test_COST "${SUITE_BACKGROUND_COST} + 0${test_COST}")
+    set(test_TIMEOUT ${SUITE_BACKGROUND_TIMEOUT})
+  else()
+    add_test(NAME ${name} COMMAND ${program} ${test_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  endif()
 
   string(REGEX MATCH "^[a-z]+" labels ${name})
   if(test_${SUITE_BUILD})
@@ -41,12 +61,6 @@ function(suite_test name)
   if("${test_RELEASE} ${test_DEV} ${test_TSAN}" MATCHES "quick|full")
     file(APPEND ${SUITE_IN_CI} "${name}\n")
   endif()
-
-  list(GET test_COMMAND 0 program)
-  if(TARGET ${program})
-    list(APPEND test_PROGRAMS ${program})
-  endif()
-  list(TRANSFORM test_PROGRAMS REPLACE ".+" "$<TARGET_FILE:\\0>")
 
   # ctest lists no custom properties, so tests/run reads the packages from the test's environment.
   list(JOIN test_PACKAGES " " packages)
@@ -75,7 +89,7 @@ function(suite_pytest name file)
   set(real "")
   if(marks MATCHES "mark\\.simulated")
     set(real " and also_real")
-    suite_test(${name}.simulated COMMAND simulate ${pytest} RELEASE full ${shared})
+    suite_test(${name}.simulated COMMAND simulate ${pytest} RELEASE full BACKGROUND ${shared})
     suite_test(${name}.all COMMAND ${pytest} -m "not also_real and not only_simulated" RELEASE all DEV "${sanitized}" ${shared})
   endif()
   suite_test(${name} COMMAND ${pytest} -m "not slow and not tier_full and not tier_all${real}"

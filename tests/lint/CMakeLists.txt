@@ -23,14 +23,14 @@ endforeach()
 
 set(LINTERS ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/linters.py --build ${CMAKE_BINARY_DIR})
 foreach(linter flake8 mypy shellcheck)
-  suite_test(lint/${linter} COMMAND ${LINTERS} ${linter} RELEASE full COST ${SUITE_FIRST} PACKAGES ${linter})
+  suite_test(lint/${linter} COMMAND ${LINTERS} ${linter} RELEASE full BACKGROUND COST ${SUITE_FIRST} PACKAGES ${linter})
 endforeach()
-suite_test(lint/console COMMAND ${LINTERS} console RELEASE full COST ${SUITE_FIRST} PROGRAMS redoubt)
+suite_test(lint/console COMMAND ${LINTERS} console RELEASE full BACKGROUND COST ${SUITE_FIRST} PROGRAMS redoubt)
 
-# The C linters need the generated headers, which are built with the program. Their time grows with the number of files, so their timeout is long.
+# The C linters need the generated headers, which are built with the program.
 foreach(linter clang clang_tidy)
   string(REPLACE "_" "-" package ${linter}-14)
-  set(shared TIMEOUT 3600 PROGRAMS redoubt PACKAGES ${package})
+  set(shared BACKGROUND PROGRAMS redoubt PACKAGES ${package})
   suite_test(lint/${linter} COMMAND ${LINTERS} ${linter} RELEASE full COST ${SUITE_FIRST} ${shared})
   suite_test(lint/${linter}.all COMMAND ${LINTERS} ${linter} --unchanged RELEASE all COST 300 ${shared})
 endforeach()

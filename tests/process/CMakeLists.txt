@@ -108,7 +108,7 @@ needs("cpio;iproute2;mount;qemu-user-static;python3-pip;python3-venv;softhsm2;op
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
 set(COSTS bare_debian=1200 packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_keys=90 one_name=60 witness=120 witness_secrecy=50 balancers=45 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
-    production=200 protect=30 renewal=60 settings=70
+    production=2000 protect=30 renewal=60 settings=70
     crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=900 backup_targets=120 history_members=120
     damaged_stores=110 sick_nodes=110 directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
     canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80
@@ -173,6 +173,9 @@ endforeach()
 if(TEST process/false_alarms)
   set_tests_properties(process/false_alarms PROPERTIES RUN_SERIAL ON)
 endif()
+# The eleven machines of this test keep a processor busy with health checks and load for as long as they run. The test therefore starts first, and
+# takes the slots of all other tests on real time. Its cost in COSTS is higher than its duration for that reason.
+set_tests_properties(process/production PROPERTIES PROCESSORS 3)
 # Beside four other tests, a node under qemu or ThreadSanitizer may not finish a TLS handshake within the peers' timeout.
 set_tests_properties(process/portable PROPERTIES PROCESSORS 4)
 if(SUITE_BUILD STREQUAL TSAN)

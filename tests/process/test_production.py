@@ -103,7 +103,8 @@ class Site:
         program = [sys.executable, "-B", pathlib.Path(__file__).with_name("production_load.py"), self.balancer.address, self.folder / "ca.crt"]
         env = {"PATH": os.environ["PATH"], "AWS_EC2_METADATA_DISABLED": "true", **self.key, **self.clock.environment()}
         with subprocess.Popen(program, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=env) as process:
-            assert process.stdout.readline() == f"{self.counter}\n"
+            first = process.stdout.readline()
+            assert first == f"{self.counter}\n", first + process.communicate(timeout=120)[0][-3000:]
             yield
             last = process.communicate(timeout=120)[0]
             assert process.returncode == 0 and int(last) > self.counter, last[-3000:]

@@ -153,7 +153,9 @@ class Stage:
                 builder.terminate()
 
     def run(self) -> list[Result]:
-        return self.ctest(["-j", str(TESTS_AT_ONCE), *self.options], {"REDOUBT_CROWDED": "1"})
+        resources = self.folder / "resources.json"  # limits the tests with BACKGROUND of tests/suite.cmake
+        resources.write_text(json.dumps({"version": {"major": 1, "minor": 0}, "local": [{"background": [{"id": "0", "slots": JOBS}]}]}))
+        return self.ctest(["-j", str(TESTS_AT_ONCE), "--resource-spec-file", str(resources), *self.options], {"REDOUBT_CROWDED": "1"})
 
     def run_alone(self, earlier: Result) -> Result:
         """Repeats the cases that have failed or were late, while no other test runs. A missed time limit now fails the test."""

@@ -1,4 +1,5 @@
 """tests/run with real CMake, ctest, pytest and cmocka, on a small project whose tests pass, fail, skip and run late on demand."""
+import itertools
 import json
 import os
 import pathlib
@@ -121,6 +122,18 @@ def test_selections(tiered):
     assert tiered.ran() == ["full, tsan: a/full"]
     tiered.run("-R", "a/all", REDOUBT_TEST_PRESETS="dev tsan")
     assert tiered.ran() == ["dev: a/all", "tsan: a/all"]
+
+
+def test_background_tests_have_a_low_priority_and_leave_slots_to_the_others(project):
+    processors = len(os.sched_getaffinity(0))
+    script = project.write("compute", '#!/bin/sh\necho "begin-$(nice)" >>runs\nuntil grep -q other runs; do sleep 0.1; done\necho end >>runs\n')
+    other = project.write("other", "#!/bin/sh\nsleep 1\necho other >>runs\n")
+    project.define(*(f"suite_test(a/background_{i} COMMAND sh {script} RELEASE quick BACKGROUND)" for i in range(2 * processors + 1)),
+                   f"suite_test(a/other COMMAND sh {other} RELEASE quick COST 100)")
+    project.run()
+    runs = project.runs()
+    assert max(itertools.accumulate((run != "end") - (run == "end") for run in runs if run != "other")) <= processors
+    assert set(runs) == {f"begin-{min(os.nice(0) + 8, 19)}", "other", "end"}
 
 
 def test_mistakes_are_named(tiered):

@@ -2,7 +2,7 @@
 set(CHECK ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/check.py)
 suite_test(spec/names COMMAND ${CHECK} names RELEASE quick COST ${SUITE_FIRST})
 foreach(what names_again writes both taken)
-  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full COST 30 PACKAGES spin)
+  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full BACKGROUND COST 30 PACKAGES spin)
 endforeach()
 suite_test(spec/planted COMMAND ${CHECK} planted ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
 foreach(what groups recovery identities members witness)
@@ -11,10 +11,10 @@ endforeach()
 foreach(what switchover failovers pages snapshot majority restart three_commands rewinds failing_items late_messages restore restore_decline restore_failover
         restore_pages elections snapshot_failover majority_pages majority_restore majority_switchover majority_failing majority_reads
         majority_late_pages majority_pipeline majority_elections power_cut rollback heir rebuild identities witness witness_restart witness_lies)
-  suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full COST 30 PACKAGES spin)
+  suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full BACKGROUND COST 30 PACKAGES spin)
 endforeach()
 foreach(what identities_deltas members_promotion members_replacement)
-  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full COST 3 PACKAGES spin)
+  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full BACKGROUND COST 3 PACKAGES spin)
 endforeach()
 # These are the configurations in BEYOND_CI of check.py.
 foreach(what groups_trusted_restarts groups_rollback_failover groups_rollback_restart groups_rollback_late_messages groups_rollback_late_receipt
