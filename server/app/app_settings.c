@@ -4,6 +4,7 @@
 #include "model/secret_id.h"
 #include "net/aws/machine_folder.h"
 #include "server/command/args.h"
+#include "server/command/node_url.h"
 #include "server/command/server_place.h"
 
 #include <stdio.h>
@@ -50,6 +51,9 @@ static enum errc use_node(const struct app_options *options, const char *path,
         return code;
     }
     server_place_access(config, &access);
+    if (access.ca[0] == '\0') { /* the deployment's CA does not vouch for the URL's host */
+        (void)node_url_find(config, NODE_CLIENT_LOCAL, access.url, sizeof(access.url));
+    }
     const char *ca = options->ca != NULL ? options->ca : server_place_authority(config);
 
     ca = ca != NULL ? ca : aws_variable("AWS_CA_BUNDLE");

@@ -2,8 +2,8 @@
 
 #include "base/print.h"
 #include "base/wipe.h"
-#include "server/cli/console_url.h"
 #include "server/command/command.h"
+#include "server/command/node_url.h"
 
 #include <string.h>
 
@@ -29,8 +29,8 @@ enum errc console_link_ask(struct server *server, const char *url, char *out, si
 static enum errc print_link(struct cli *cli, struct err *err) {
     const char *endpoint = cli->server.endpoint;
     char url[URL_MAX], link[URL_MAX];
-    const bool has_host =
-        endpoint != NULL || console_url_find(cli->server.config, url, sizeof(url));
+    const bool has_host = endpoint != NULL ||
+                          node_url_find(cli->server.config, NODE_CLIENT_ANYWHERE, url, sizeof(url));
     const enum errc code =
         console_link_ask(&cli->server, endpoint != NULL ? endpoint : url, link, sizeof(link), err);
     if (code == OK && cli->is_json) {

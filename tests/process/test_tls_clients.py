@@ -96,17 +96,23 @@ def usual():
         yield cluster.start()
 
 
-def test_a_command_on_a_node_takes_a_foreign_authority_from_the_environment():
+@pytest.mark.parametrize("listener, hosts", [("127.0.0.1", "DNS:localhost"), ("0.0.0.0", "DNS:localhost"),
+                                             ("0.0.0.0", "DNS:elsewhere.invalid,IP:127.0.0.1")])
+def test_a_command_on_a_node_accepts_a_foreign_certificate(listener, hosts):
     with TlsCluster() as cluster:
-        config, (certificate, key) = cluster.config(REGION), cluster.certificate("company", authority="other")
-        text = config.read_text().replace("tls_cert = node.crt", f"tls_cert = {certificate}")
-        config.write_text(text.replace("tls_key = node.key", f"tls_key = {key}\nurl = {cluster.endpoint(REGION)}"))
+        config, certificate, key = cluster.config(REGION), cluster.folder / "company.crt", cluster.folder / "company.key"
+        subprocess.run(["openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/O=company",
+                        "-addext", f"subjectAltName={hosts}", "-out", certificate, "-keyout", key], check=True, capture_output=True, timeout=60)
+        text = config.read_text().replace("tls_cert = node.crt", f"tls_cert = {certificate}").replace("tls_key = node.key", f"tls_key = {key}")
+        port = cluster.endpoint(REGION).rpartition(":")[2]
+        assert f"listen = 127.0.0.1:{port}\n" in text
+        config.write_text(text.replace(f"listen = 127.0.0.1:{port}\n", f"listen = {listener}:{port}\n"))
         cluster.start()
 
         def whoami(**variables):
             return subprocess.run([BINARY, "whoami", "--config", config], env=variables, capture_output=True, text=True, timeout=60)
         assert "not from a trusted CA" in whoami().stderr
-        assert ":root" in whoami(AWS_CA_BUNDLE=str(cluster.data / "other.crt")).stdout
+        assert ":root" in whoami(AWS_CA_BUNDLE=str(certificate)).stdout
 
 
 def test_clients(usual):

@@ -1,4 +1,4 @@
-#include "server/cli/console_url.h"
+#include "server/command/node_url.h"
 
 #include "crypto/tls/tls.h"
 #include "crypto/tls/tls_hosts.h"
@@ -70,7 +70,7 @@ static void offer_certified(void *arg, const char *host) {
           host_is_loopback(host) ? RANK_LOCAL : (is_machine ? RANK_MACHINE : RANK_CERTIFICATE));
 }
 
-bool console_url_find(const struct config *config, char *out, size_t size) {
+bool node_url_find(const struct config *config, enum node_client client, char *out, size_t size) {
     struct choice choice = {.cert_path = config->api_cert};
     char peer[SERVER_PLACE_ADDRESS];
 
@@ -86,6 +86,13 @@ bool console_url_find(const struct config *config, char *out, size_t size) {
     host_of(config->peer_address[0] != '\0' ? config->peer_address : config->peer_listen, peer);
     if (gethostname(choice.machine, HOST_NAME_MAX) != 0) {
         choice.machine[0] = '\0';
+    }
+    if (client == NODE_CLIENT_LOCAL) {
+        char address[SERVER_PLACE_ADDRESS], local[SERVER_PLACE_ADDRESS];
+
+        server_place_local(config->api_listen, address);
+        host_of(address, local);
+        offer(&choice, local, RANK_LISTENER);
     }
     offer(&choice, choice.listener, RANK_LISTENER);
     offer(&choice, peer, host_is_loopback(peer) ? RANK_LOCAL : RANK_PEER);
