@@ -3,15 +3,28 @@
 
 #include "model/password.h"
 
+#include <ctype.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 enum {
     EACH_TYPE_MIN = 4,
+    STEPS_MAX = 3,    /* CrackLib refuses a password with more than about four steps */
     TRIES_MAX = 2000, /* about one random password in 25 meets the rules */
 };
 
 static void random_bytes(void *world, void *out, size_t len) {
     world_random(world, out, len);
+}
+
+/* A step is a pair of adjacent characters that are also adjacent in ASCII, such as "bC" or "65". */
+static size_t count_steps(const char *password) {
+    size_t steps = 0;
+
+    for (const char *c = password; c[1] != '\0'; c++) {
+        steps += abs(tolower((unsigned char)c[0]) - tolower((unsigned char)c[1])) == 1;
+    }
+    return steps;
 }
 
 static bool qualifies(const char *password) {
@@ -34,7 +47,7 @@ static bool qualifies(const char *password) {
         }
     }
     return capitals >= EACH_TYPE_MIN && small >= EACH_TYPE_MIN && digits >= EACH_TYPE_MIN &&
-           signs >= EACH_TYPE_MIN;
+           signs >= EACH_TYPE_MIN && count_steps(password) <= STEPS_MAX;
 }
 
 enum errc database_password_make(const struct world *world, char ret[DATABASE_PASSWORD_LENGTH + 1],

@@ -17,18 +17,31 @@ static size_t count(const char *password, int (*is_of_type)(int)) {
     return n;
 }
 
+/* CrackLib refuses a password that has more than about four of these pairs. */
+static size_t count_neighbours(const char *password) {
+    size_t n = 0;
+
+    for (size_t i = 1; password[i] != '\0'; i++) {
+        const int before = tolower((unsigned char)password[i - 1]);
+        const int now = tolower((unsigned char)password[i]);
+        n += now == before + 1 || now == before - 1 ? 1 : 0;
+    }
+    return n;
+}
+
 static void test_every_password_keeps_the_rules(void **state) {
     static const char allowed[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.";
     char password[DATABASE_PASSWORD_LENGTH + 1];
     struct err err;
 
-    for (int i = 0; i < 500; i++) {
+    for (int i = 0; i < 2000; i++) {
         assert_int_equal(database_password_make(world_system(), password, &err), OK);
         assert_int_equal(strspn(password, allowed), DATABASE_PASSWORD_LENGTH);
         assert_true(isalpha((unsigned char)password[0]));
         assert_true(count(password, isupper) >= 4 && count(password, islower) >= 4);
         assert_true(count(password, isdigit) >= 4 && count(password, ispunct) >= 4);
+        assert_true(count_neighbours(password) <= 3);
     }
 }
 
