@@ -25,7 +25,7 @@ VERSIONS = 50  # of an old secret
 BUDGETS = {  # what bench/load does, to which secrets: thousands of instructions outside those libraries, and in them
     ("once", "new"): (96, 327),
     ("once", "old"): (129, 327),
-    ("change", "new"): (284, 366),
+    ("change", "new"): (316, 393),
 }
 
 
@@ -93,6 +93,8 @@ def test_budget(server, what, folder):
     # Warm up before counting: the first read of a day causes a write, and the caches are empty. The first requests can time out while valgrind
     # translates the code, so the warm-up is repeated until it succeeds.
     eventually(lambda: server.load(what, folder, 4, check=False), 120, what="a warm server")
+    if what == "change":
+        server.load(what, folder, 4)  # a secret's second change costs 7% less than the later ones, and all turns must cost the same
     # A node does some things by the clock, and a busy machine takes longer: that is taken off. What is left of chance only adds.
     idle, _, idle_seconds = min(server.count("idle", lambda: time.sleep(1)) for _ in range(2))
     turns = []
