@@ -173,8 +173,8 @@ endforeach()
 if(TEST process/false_alarms)
   set_tests_properties(process/false_alarms PROPERTIES RUN_SERIAL ON)
 endif()
-# The eleven machines of this test keep a processor busy with health checks and load for as long as they run. The test therefore starts first, and
-# takes the slots of all other tests on real time. Its cost in COSTS is higher than its duration for that reason.
+# This test runs eleven machines, and took five times as long beside two browsers. It therefore starts first, which its cost in COSTS ensures. On two
+# processors it shares the machine only with the tests in the background.
 set_tests_properties(process/production PROPERTIES PROCESSORS 3)
 # Beside four other tests, a node under qemu or ThreadSanitizer may not finish a TLS handshake within the peers' timeout.
 set_tests_properties(process/portable PROPERTIES PROCESSORS 4)
