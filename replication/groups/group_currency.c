@@ -82,10 +82,23 @@ static uint64_t support_asked_time(const struct group_scene *scene,
     return support_time(scene, other, other->asked_ms);
 }
 
+/* The creator of a group is its only voter until the others have joined. A region that was restored
+ * to that time is no majority by itself, because the others may have joined and moved on since. The
+ * group's log cannot show that at first, because the restart is recorded after the first round. */
+static bool may_lack_voters(const struct group_scene *scene) {
+    bool is_alone = scene->n_others > 0;
+
+    for (size_t i = 0; i < scene->n_others; i++) {
+        is_alone = is_alone && scene->others[i].opinion == NULL && !scene->others[i].is_absent;
+    }
+    return is_alone && group_count_voters(scene->group->config) <= 1;
+}
+
 static void lead(struct currency_watch *watch, const struct group_scene *scene,
                  Redoubt__GroupOpinion *opinion) {
-    const uint64_t heard_ms = majority_time(scene, support_heard_time);
-    const uint64_t asked_ms = majority_time(scene, support_asked_time);
+    const bool is_in_doubt = may_lack_voters(scene);
+    const uint64_t heard_ms = is_in_doubt ? 0 : majority_time(scene, support_heard_time);
+    const uint64_t asked_ms = is_in_doubt ? 0 : majority_time(scene, support_asked_time);
 
     watch->served_ms = scene->now_ms;
     watch->caught_up_ms = later(watch->caught_up_ms, heard_ms);

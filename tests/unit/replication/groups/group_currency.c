@@ -1,0 +1,62 @@
+/* Checks when the only voter of a new group is current. */
+#include "replication/groups/group_currency.h"
+
+#include "storage/groups/groups.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+enum { NOW_MS = 100 * 1000 };
+
+/* Evaluates the first round of a primary. `joiner` is what it knows of the only other member, which
+ * has not joined yet, or NULL if there is none. */
+static bool is_current(const struct group_sighting *joiner) {
+    char names[2][8] = {"a-a-1", "b-b-1"};
+    Redoubt__GroupMember members[] = {REDOUBT__GROUP_MEMBER__INIT, REDOUBT__GROUP_MEMBER__INIT};
+    Redoubt__GroupMember *listed[] = {&members[0], &members[1]};
+    Redoubt__GroupConfig config = REDOUBT__GROUP_CONFIG__INIT;
+    Redoubt__GroupEpoch epoch = REDOUBT__GROUP_EPOCH__INIT;
+    Redoubt__Group group = REDOUBT__GROUP__INIT;
+    Redoubt__GroupOpinion opinion = REDOUBT__GROUP_OPINION__INIT;
+    const Redoubt__GroupLog log = REDOUBT__GROUP_LOG__INIT;
+    struct group_scene scene = {.region = names[0], .group = &group, .log = &log, .now_ms = NOW_MS};
+    struct currency_watch watch = {0};
+
+    members[0].region = epoch.region = names[0];
+    members[1].region = names[1];
+    members[1].is_joining = true;
+    config.members = listed;
+    config.n_members = joiner != NULL ? 2 : 1;
+    config.acks_majority = true;
+    group.config = &config;
+    group.epoch = group.promised = &epoch;
+    if (joiner != NULL) {
+        scene.others[scene.n_others++] = *joiner;
+        scene.others[0].region = names[1];
+    }
+    return group_currency_evaluate(&watch, &scene, &opinion).until_ms > NOW_MS;
+}
+
+static void test_a_group_of_one_member_is_current(void **state) {
+    assert_true(is_current(NULL));
+}
+
+/* The region may have been restored to the time of the group's creation. */
+static void test_the_only_voter_waits_for_another_member(void **state) {
+    const Redoubt__GroupOpinion opinion = REDOUBT__GROUP_OPINION__INIT;
+
+    assert_false(is_current(&(struct group_sighting){.contact.answered_ms = NOW_MS}));
+    assert_true(is_current(&(struct group_sighting){.opinion = &opinion}));
+    assert_true(is_current(&(struct group_sighting){.is_absent = true}));
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_group_of_one_member_is_current),
+        cmocka_unit_test(test_the_only_voter_waits_for_another_member),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
