@@ -96,6 +96,10 @@ def usual():
         yield cluster.start()
 
 
+def whoami(config, **variables):
+    return subprocess.run([BINARY, "whoami", "--config", config], env=variables, capture_output=True, text=True, timeout=60)
+
+
 @pytest.mark.parametrize("listener, hosts", [("127.0.0.1", "DNS:localhost"), ("0.0.0.0", "DNS:localhost"),
                                              ("0.0.0.0", "DNS:elsewhere.invalid,IP:127.0.0.1")])
 def test_a_command_on_a_node_accepts_a_foreign_certificate(listener, hosts):
@@ -108,11 +112,18 @@ def test_a_command_on_a_node_accepts_a_foreign_certificate(listener, hosts):
         assert f"listen = 127.0.0.1:{port}\n" in text
         config.write_text(text.replace(f"listen = 127.0.0.1:{port}\n", f"listen = {listener}:{port}\n"))
         cluster.start()
+        assert "not from a trusted CA" in whoami(config).stderr
+        assert ":root" in whoami(config, AWS_CA_BUNDLE=str(certificate)).stdout
 
-        def whoami(**variables):
-            return subprocess.run([BINARY, "whoami", "--config", config], env=variables, capture_output=True, text=True, timeout=60)
-        assert "not from a trusted CA" in whoami().stderr
-        assert ":root" in whoami(AWS_CA_BUNDLE=str(certificate)).stdout
+
+def test_a_command_on_a_node_takes_a_foreign_authority_from_the_environment():
+    with TlsCluster() as cluster:
+        config, (certificate, key) = cluster.config(REGION), cluster.certificate("company", authority="other")
+        text = config.read_text().replace("tls_cert = node.crt", f"tls_cert = {certificate}")
+        config.write_text(text.replace("tls_key = node.key", f"tls_key = {key}\nurl = {cluster.endpoint(REGION)}"))
+        cluster.start()
+        assert "not from a trusted CA" in whoami(config).stderr
+        assert ":root" in whoami(config, AWS_CA_BUNDLE=str(cluster.data / "other.crt")).stdout
 
 
 def test_clients(usual):
