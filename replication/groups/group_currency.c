@@ -82,9 +82,10 @@ static uint64_t support_asked_time(const struct group_scene *scene,
     return support_time(scene, other, other->asked_ms);
 }
 
-/* The creator of a group is its only voter until the others have joined. A region that was restored
- * to that time is no majority by itself, because the others may have joined and moved on since. The
- * group's log cannot show that at first, because the restart is recorded after the first round. */
+/* Returns true if this region is the only voter that it knows of, and no other member has answered.
+ * A group's creator is its only voter until the other members have joined. After a restore to that
+ * time, the region must not count itself as a majority, because the others may now have another
+ * primary. The group's log records a restore only after the first evaluation, which is too late. */
 static bool may_lack_voters(const struct group_scene *scene) {
     bool is_alone = scene->n_others > 0;
 

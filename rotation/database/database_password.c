@@ -9,7 +9,7 @@
 
 enum {
     EACH_TYPE_MIN = 4,
-    STEPS_MAX = 3,    /* CrackLib refuses a password with more than about four steps */
+    STEPS_MAX = 3,    /* the limit of count_steps() */
     TRIES_MAX = 2000, /* about one random password in 25 meets the rules */
 };
 
@@ -17,7 +17,8 @@ static void random_bytes(void *world, void *out, size_t len) {
     world_random(world, out, len);
 }
 
-/* A step is a pair of adjacent characters that are also adjacent in ASCII, such as "bC" or "65". */
+/* Counts the characters that are one letter or digit away from the previous character, as in "bC"
+ * or "65". CrackLib, the password checker, refuses a password with too many such steps. */
 static size_t count_steps(const char *password) {
     size_t steps = 0;
 

@@ -51,7 +51,7 @@ static enum errc use_node(const struct app_options *options, const char *path,
         return code;
     }
     server_place_access(config, &access);
-    if (access.ca[0] == '\0') { /* the deployment's CA does not vouch for the URL's host */
+    if (access.ca[0] == '\0') { /* server_place_access() has not matched a host name */
         (void)node_url_find(config, NODE_CLIENT_LOCAL, access.url, sizeof(access.url));
     }
     const char *ca = options->ca != NULL ? options->ca : server_place_authority(config);

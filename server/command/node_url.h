@@ -4,12 +4,15 @@
 
 #include "server/config/config.h"
 
-/* A client on the node prefers loopback, if the certificate covers that address. */
-enum node_client { NODE_CLIENT_ANYWHERE, NODE_CLIENT_LOCAL };
+enum node_client {
+    NODE_CLIENT_ANYWHERE, /* a browser, which may run on another machine */
+    NODE_CLIENT_LOCAL,    /* a command on the node, which prefers the local address */
+};
 
-/* Writes [api] url if it is set. Otherwise the URL has the host of the API's certificate that most
- * likely leads to this very node, because a console link works only at the node that created it.
- * Without TLS the URL is the local one: browsers sign requests over HTTP only on loopback.
+/* Writes the URL into `out`. The setting [api] url takes precedence. Without that setting, the
+ * function picks one of the host names in the API's certificate. It prefers names of this node to
+ * names that may belong to a balancer, because a console link works only at the node that created
+ * it. Without TLS the URL is the local one: browsers sign requests over HTTP only on loopback.
  *
  * Returns false if the API uses TLS and the certificate has no usable host. The URL is then the
  * local one too, and the client will reject the certificate. */

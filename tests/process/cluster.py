@@ -37,7 +37,7 @@ WAIT_SECONDS = 30.0
 POLL_SECONDS_MAX = 0.25
 # A server that lacks this variable sets it and executes itself again (server/main.c). Setting it in advance saves that second start.
 BIND_NOW = {"LD_BIND_NOW": "redoubt"}
-# The tests' nodes use OpenSSL's defaults. If the machine's settings prefer the curve P-384, each handshake between nodes takes some 10 ms longer.
+# The tests' nodes use OpenSSL's defaults. If the machine's settings prefer the curve P-384, starting regions costs 60% more processor time.
 DEFAULT_TLS = {"OPENSSL_CONF": "/dev/null"}
 START_SECONDS = 60  # a sanitizer build on a busy machine
 # Blocks of ports, so far apart that no two have a port in common. Below the ephemeral range, so that no client socket takes one.

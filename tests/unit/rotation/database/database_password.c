@@ -17,7 +17,7 @@ static size_t count(const char *password, int (*is_of_type)(int)) {
     return n;
 }
 
-/* CrackLib refuses a password that has more than about four of these pairs. */
+/* Counts pairs such as "bC" or "65". CrackLib refuses a password with too many of them. */
 static size_t count_neighbours(const char *password) {
     size_t n = 0;
 
