@@ -25,7 +25,7 @@ from functions import Functions, Template
 from releases import release_binary
 from runbook import region_command
 from settings import edit
-from sickness import HANG, delay_syncs, disk_environment, flip_a_bit
+from sickness import HANG, damage_until_noticed, delay_syncs, disk_environment, flip_bit_of
 from test_compare import restore_an_old_copy, set_interval
 from test_group_status import CUT, discard_conflicts
 from test_kms import kms_client
@@ -271,11 +271,12 @@ def a_table_is_damaged(watch):
         for i in range(20):
             client.create_secret(Name=f"some/{i}", SecretString="x" * 8000)
         restart(cluster, EAST)
-        flip_a_bit(cluster, EAST)
+        tables = damage_until_noticed(cluster, EAST)
         watch.scrape(cluster)
         watch.expect(f"StoreDamaged {EAST}", f"RegionDown {EAST}")
         cluster.stop(EAST)
-        flip_a_bit(cluster, EAST)
+        for table in filter(os.path.exists, tables):
+            flip_bit_of(table)
         (store / "DAMAGED").unlink()
         cluster.start()
         watch.expect()

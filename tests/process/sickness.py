@@ -74,12 +74,44 @@ def stopped_thread(cluster: Cluster, node: str, name: str) -> Iterator[None]:
         ptrace(detach, thread, None, None)
 
 
-def flip_a_bit(cluster: Cluster, node: str, where: float = 0.5) -> None:
-    """Changes the largest table of the state. Its last bytes name its column family."""
-    tables = [table for table in (cluster.node_data(node) / "store").glob("*.sst") if b"state" in table.read_bytes()[-3000:]]
-    with open(max(tables, key=os.path.getsize), "r+b") as file:
+def large_state_tables(cluster: Cluster, node: str) -> set[pathlib.Path]:
+    """Returns the largest table of the state, and any other table of about its size. A table's last bytes name its column family."""
+    sizes = {}
+    for table in (cluster.node_data(node) / "store").glob("*.sst"):
+        with contextlib.suppress(FileNotFoundError):
+            if b"state" in (content := table.read_bytes())[-3000:]:
+                sizes[table] = len(content)
+    return {table for table, size in sizes.items() if size > 0.9 * max(sizes.values())}
+
+
+def flip_bit_of(table: pathlib.Path, where: float = 0.5) -> None:
+    with open(table, "r+b") as file:
         at = int((os.fstat(file.fileno()).st_size - 1) * where)
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, at)[0] ^ 4]), at)
+
+
+def flip_a_bit(cluster: Cluster, node: str, where: float = 0.5) -> None:
+    """Damages the state of a stopped node."""
+    flip_bit_of(max(large_state_tables(cluster, node), key=os.path.getsize), where)
+
+
+def damage_until_noticed(cluster: Cluster, *nodes: str) -> set[pathlib.Path]:
+    """Damages the state of running nodes, and waits until each node has logged the damage. Returns the damaged tables.
+
+    A compaction follows every start, and it may delete a table before anything reads the damage. So its new table is damaged too."""
+    damaged: set[pathlib.Path] = set()
+
+    def has_noticed(node: str) -> bool:
+        if "event=storage.damaged" in cluster.log_path(node).read_text(errors="replace"):
+            return True
+        for table in large_state_tables(cluster, node) - damaged:
+            damaged.add(table)
+            with contextlib.suppress(FileNotFoundError):
+                flip_bit_of(table)
+        return False
+    # The background check of a small store runs every 30 seconds.
+    harness.eventually(lambda: sum(map(has_noticed, nodes)) == len(nodes), 90, every=0.2, what="the discovery of the damage")
+    return damaged
 
 
 def probe(cluster: Cluster, node: str, path: str, timeout: float = 10) -> tuple[int, str]:

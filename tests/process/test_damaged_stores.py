@@ -12,7 +12,7 @@ from cluster import Cluster, eventually
 from groups import EAST, WEST
 from runbook import assert_same_on, status, wait_voter
 from settings import edit
-from sickness import flip_a_bit, probe, problems
+from sickness import damage_until_noticed, flip_a_bit, probe, problems
 from test_sick_disk import on_failing_disk
 
 pytestmark = pytest.mark.never_repeated("a check for lost data")
@@ -103,7 +103,7 @@ def test_damage_that_nobody_reads_is_found_and_two_nodes_take_turns(region):
     sick = region.nodes_of()[:2]
     for node in sick:
         assert count_readable(region, node) == len(VALUES)
-        flip_a_bit(region, node)
+    damage_until_noticed(region, *sick)
     for node in sick:
         wait_rebuilt(region, node)
 
@@ -130,7 +130,7 @@ def test_a_region_of_one_node_keeps_its_store_and_lets_its_group_fail_over():
         fill(cluster)
         groups.wait_settled(cluster, EAST)
         groups.switchover(cluster, EAST)
-        flip_a_bit(cluster, EAST)
+        damage_until_noticed(cluster, EAST)
         eventually(lambda: groups.show(cluster, WEST)["primary"] != EAST, 60, what="the failover")
         assert count_readable(cluster, WEST) == len(VALUES)
         cluster.stop(EAST)

@@ -280,7 +280,9 @@ class Snapshots(Nemesis):
         self.note(f"{node} installs: {trouble.__name__}, {'in the middle' if in_the_middle else 'too late'}")
         trouble(node)
         self.interrupted += in_the_middle and trouble != self.no_trouble
-        eventually(lambda: self.events(node, "server.install") > installed, 2 * PATIENCE, what=f"{node} installs a snapshot")
+        # A node that is killed just after it has committed the new store never logs server.install.
+        eventually(lambda: self.events(node, "server.install") > installed or self.cluster.why_not_ready(node) is None, 2 * PATIENCE,
+                   what=f"{node} installs a snapshot")
         self.cluster.wait_ready(node)
         self.note(f"{node} has it")
         # One that lost its store comes back as a spare: until it votes, the region has no node to spare for the next round.

@@ -109,8 +109,9 @@ def test_killed_while_it_installs(cluster):
         cluster.kill(away)
         write(cluster.client(REGION, via=leader), choice.randrange(1000))
     cluster.start(away, wait=False)
-    eventually(lambda: installs(cluster, away) >= 1, 90, what="the snapshot is installed")
-    cluster.wait_ready(away)
+    # A node that is killed just after it has committed the new store never logs server.install.
+    eventually(lambda: cluster.why_not_ready(away) is None, 90, what="the node is ready")
+    assert "event=raft.install " in cluster.log_path(away).read_text(errors="replace")
     assert_same(cluster, away, leader)
 
 
