@@ -113,6 +113,17 @@ bool currency_is_settling(const struct currency *currency) {
     return currency != NULL && world_mono_ms(currency->world) < atomic_load(&currency->settled_ms);
 }
 
+bool currency_is_unaware(struct currency *currency) {
+    if (currency_holds(currency)) {
+        return false;
+    }
+    CHECK(pthread_mutex_lock(&currency->lock) == 0);
+    const bool is_unaware = currency->is_unaware;
+
+    CHECK(pthread_mutex_unlock(&currency->lock) == 0);
+    return is_unaware;
+}
+
 static const char *reason_of(const struct group_verdict *row, uint64_t now_ms) {
     if (row->is_cut_off) {
         return "this region cannot reach a primary that has a majority";

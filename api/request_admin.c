@@ -279,20 +279,6 @@ static enum errc find_home(struct request *request) {
     return request_find_home(request);
 }
 
-/* Delays a change of identities until this region has heard from its peers. If the region was
- * rebuilt, their copy of the identities will replace its own, and an earlier change would be lost.
- */
-static enum step_result await_regions(struct request *request) {
-    if (metric_clock_us() - request->start_us < (uint64_t)LIMIT_ELECTION_WAIT_MS * 1000) {
-        return request_pause(request, AT_ADMIT);
-    }
-    return request_fail(request, err_set(&request->err, ERR_UNAVAILABLE,
-                                         "%s has not heard from its peers since it started, and "
-                                         "may have lost the identities. Nothing was changed. "
-                                         "Start another site, and try again.",
-                                         request->service->region));
-}
-
 enum step_result step_admit(struct request *request) {
     const struct task *task = request->task;
     enum errc code = admit(request);
@@ -306,7 +292,7 @@ enum step_result step_admit(struct request *request) {
     }
     if (task->site == RUNS_AT_HOME && !route_leaves_region(&request->route) &&
         request_waits_for_regions(request)) {
-        return await_regions(request);
+        return request_await_regions(request, AT_ADMIT);
     }
     switch (task->site) {
     case RUNS_HERE:

@@ -90,3 +90,31 @@ bool confirmation_is_over(struct confirmation *confirmation, struct engine *engi
     }
     return atomic_load(&confirmation->is_over);
 }
+
+struct witness_counts {
+    size_t all, unreached;
+};
+
+static void count_witness(void *arg, const struct peer_region *region) {
+    struct witness_counts *counts = arg;
+
+    if (peer_region_is_witness(region) && !region->is_paused) {
+        counts->all++;
+        counts->unreached += region->probes.result_ms == 0 || region->probes.failures > 0;
+    }
+}
+
+bool confirmation_awaits_witness(struct confirmation *confirmation, struct peer_regions *regions,
+                                 const struct world *world) {
+    struct witness_counts counts = {0};
+
+    if (confirmation == NULL || regions == NULL) {
+        return false;
+    }
+    peer_regions_each(regions, count_witness, &counts);
+    if (counts.unreached > 0 && atomic_load(&confirmation->reached_ms) == 0) {
+        return true;
+    }
+    return counts.all > 0 &&
+           !has_lasted(&confirmation->reached_ms, world_mono_ms(world), LIMIT_CONFIRMATION_MS);
+}

@@ -29,10 +29,16 @@ struct confirmation {
     atomic_uint_fast64_t heard_ms; /* the first check that has found all peers but no such group */
     atomic_bool has_lacked_group;
     atomic_uint_fast64_t returned_ms; /* the first check that has found the lacking group */
+    atomic_uint_fast64_t reached_ms;  /* the first check that has found all witnesses reachable */
 };
 
 /* Returns true if reads may proceed or `confirmation` is NULL. The local state must be current. */
 bool confirmation_is_over(struct confirmation *confirmation, struct engine *engine,
                           struct peer_regions *regions, const struct world *world);
+/* Returns true until the region's witnesses have been reachable for long enough to probe it. A
+ * witness exists only for failover groups, so a region that has a witness and no group has probably
+ * lost one. Call this function only while no peer has answered (currency_is_unaware). */
+bool confirmation_awaits_witness(struct confirmation *confirmation, struct peer_regions *regions,
+                                 const struct world *world);
 
 #endif

@@ -683,8 +683,27 @@ bool request_waits_for_regions(const struct request *request) {
             ? service->identity_home != NULL && (may_be_grouped || changes_identities)
             : may_be_grouped && !request->op->stateless && !request->context.stale;
 
-    return is_concerned && !confirmation_is_over(service->confirmation, service->engine,
-                                                 service->regions, service->world);
+    if (!is_concerned) {
+        return false;
+    }
+    return (currency_is_unaware(service->currency) &&
+            confirmation_awaits_witness(service->confirmation, service->regions, service->world)) ||
+           !confirmation_is_over(service->confirmation, service->engine, service->regions,
+                                 service->world);
+}
+
+enum step_result request_await_regions(struct request *request, enum step step) {
+    /* The request may have waited for an election before the ordinary wait for the peers. */
+    const uint64_t limit_ms = LIMIT_ELECTION_WAIT_MS + 2 * LIMIT_CONFIRMATION_MS;
+
+    if (metric_clock_us() - request->start_us < limit_ms * 1000) {
+        return request_pause(request, step);
+    }
+    return request_fail(request, err_set(&request->err, ERR_UNAVAILABLE,
+                                         "%s has not heard from its peers since it started, and "
+                                         "may have lost a failover group or the identities. "
+                                         "Nothing was changed. Start another site, and try again.",
+                                         request->service->region));
 }
 
 enum step_result request_end_read(struct request *request) {
@@ -728,7 +747,7 @@ enum step_result step_run(struct request *request) {
     struct view *view;
 
     if (request_waits_for_regions(request)) {
-        return request_pause(request, AT_RUN);
+        return request_await_regions(request, AT_RUN);
     }
     /* The groups may have changed while the request has waited for its read barrier. */
     if (request->is_confirmed && request_may_be_current(request) &&

@@ -171,7 +171,7 @@ enum step_result step_prepare(struct request *request) {
     enum errc code;
 
     if (request_waits_for_regions(request)) {
-        return request_pause(request, AT_PREPARE);
+        return request_await_regions(request, AT_PREPARE);
     }
     if (!request_is_written_here(request, &result)) {
         return result;

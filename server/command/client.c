@@ -256,16 +256,17 @@ static bool is_temporary(const char *refusal, long status) {
 
 enum errc server_retry(struct server *server, const char *operation, const json_t *request,
                        json_t **ret, struct err *err) {
+    enum { RETRIES_MS = 30 * 1000 }; /* the server may take seconds for each refusal */
     const struct timespec pause = {.tv_nsec = RETRY_MS * 1000L * 1000L};
     const uint64_t began_ms = world_mono_ms(world_system());
 
     for (unsigned tries = 1;; tries++) {
         long status;
         const enum errc code = call_once(server, operation, request, ret, &status, err);
+        const uint64_t limit_ms = server->has_lost_region ? LOST_REGION_MS : RETRIES_MS;
+
         if (code == OK || !is_temporary(server->refusal, status) || tries == TRIES ||
-            (server->has_lost_region &&
-             world_mono_ms(world_system()) - began_ms >= LOST_REGION_MS) ||
-            nanosleep(&pause, NULL) != 0) {
+            world_mono_ms(world_system()) - began_ms >= limit_ms || nanosleep(&pause, NULL) != 0) {
             return code;
         }
         server->is_unclear |= strcmp(server->refusal, "outcome_unknown") == 0;

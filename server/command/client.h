@@ -41,8 +41,9 @@ void server_close(struct server *server);
  * freed. */
 MUSTCHECK enum errc server_call(struct server *server, const char *operation, const json_t *request,
                                 json_t **ret, struct err *err);
-/* Like server_call, for a request that is safe to repeat. Retries for about ten seconds while the
- * server reports a temporary error, such as a missing leader or an unknown outcome. */
+/* Like server_call, for a request that is safe to repeat. Retries while the server reports a
+ * temporary error, such as a missing leader or an unknown outcome. The retries last for about ten
+ * seconds, or for about thirty if the server is slow to refuse. */
 MUSTCHECK enum errc server_retry(struct server *server, const char *operation,
                                  const json_t *request, json_t **ret, struct err *err);
 /* Calls server_call, and converts the response to the struct *ret with members_read. */

@@ -8,7 +8,7 @@ import pytest
 
 import groups
 import simulator
-from cluster import ACCOUNT, BINARY, eventually
+from cluster import ACCOUNT, BINARY, Cluster, eventually
 from groups import EAST, GROUP, WEST
 from test_directory import knows, users
 from test_group_automatic import NAME, both_ways, links, log_lines, write
@@ -245,11 +245,51 @@ def test_a_rebuilt_site_that_reaches_only_the_witness_does_not_call_its_secrets_
         for call, members in (("get_secret_value", {"SecretId": NAME}), ("create_secret", {"Name": NAME, "SecretString": "again"})):
             with pytest.raises(botocore.exceptions.ClientError, match="ServiceUnavailable"):
                 getattr(cluster.client(EAST), call)(**members)
-        done = groups.run(cluster, EAST, "config", "set", "identity.provider_hosts=lost.example.com")
+        with within(45, "the refusal of a setting"):
+            done = groups.run(cluster, EAST, "config", "set", "identity.provider_hosts=lost.example.com")
         assert done.returncode == 1 and "has not heard" in done.stderr, done.stdout + done.stderr
         start(cluster, WEST)
         write(cluster, EAST)
         assert "first" in values(cluster, EAST) and cluster.metric(EAST, "redoubt_witness_rejected_messages_total") == 0
+
+
+def assert_refuses_everything(cluster):
+    calls = [lambda: cluster.client(EAST).get_secret_value(SecretId=NAME), lambda: cluster.client(EAST).create_secret(Name=NAME, SecretString="again"),
+             lambda: cluster.client(EAST, service="iam").delete_user(UserName="kept")]
+    for call in calls:
+        with pytest.raises(botocore.exceptions.ClientError, match="has not heard from its peers"):
+            call()
+
+
+@pytest.mark.also_real
+def test_a_rebuilt_site_that_reaches_nobody_waits_for_its_group():
+    with deployment() as cluster:
+        create_user(cluster, EAST, "kept")
+        cluster.kill(WEST)
+        cluster.kill(WITNESS)
+        rebuild(cluster, EAST)
+        cluster.start(EAST)
+        assert_refuses_everything(cluster)
+        start(cluster, WITNESS)
+        assert_refuses_everything(cluster)
+        start(cluster, WEST)
+        write(cluster, EAST)
+        assert "first" in values(cluster, EAST) and users(cluster, EAST) == {"kept"}
+
+
+@pytest.mark.parametrize("remedy", ["start", "remove"])
+def test_a_site_without_a_group_serves_alone_once_its_witness_answers_or_is_removed(remedy):
+    with Cluster(SITES, witness=WITNESS) as cluster:
+        cluster.start().client(EAST).create_secret(Name=NAME, SecretString="first")
+        for place in PLACES:
+            cluster.kill(place)
+        cluster.start(EAST)
+        assert_refuses_everything(cluster)
+        if remedy == "start":
+            cluster.start(WITNESS)
+        else:
+            groups.command(cluster, EAST, "region", "remove", WITNESS)
+        assert value(cluster, EAST) == "first"
 
 
 @pytest.mark.only_simulated

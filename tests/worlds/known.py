@@ -21,8 +21,8 @@ class Known:
 # The first row that fits explains a violation, so the narrower rows come first.
 KNOWN = [
     Known("started-alone", "A region that has lost its group, and starts without reaching any member, serves clients as if it had no group. "
-          "Its tokens work nowhere else.",
-          "secret-kept identity-kept token", "started-alone !unanswered", (1000143, 1000086)),
+          "Its tokens work nowhere else. A region with a witness waits instead.",
+          "secret-kept identity-kept token", "started-alone !unanswered !witness", (1000143, 1000086)),
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
           "writes secret-kept replacement", "before-key keyed|impaired keyed|!wrong-state", (68, 108)),
 ]

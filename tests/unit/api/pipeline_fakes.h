@@ -225,6 +225,10 @@ bool confirmation_is_over(struct confirmation *confirmation, struct engine *engi
                           struct peer_regions *regions, const struct world *world) {
     return true;
 }
+bool confirmation_awaits_witness(struct confirmation *confirmation, struct peer_regions *regions,
+                                 const struct world *world) {
+    return false;
+}
 bool node_is_leader(const struct node *node) {
     return !fake.is_follower;
 }
