@@ -101,13 +101,15 @@ def check_isolated_members(world):
                 world.report("current", f"{node} is cut off, and passes /readyz?current")
 
 
-def check_witness(world):
-    """No client can read the witness, so the group's own report must say that it has caught up. Returns true if the sites have too."""
+def check_recovery(world):
+    """Returns true if the group's own report says that all members have caught up. The witness must catch up in any case.
+
+    Clients cannot tell. They cannot read the witness, and a member that has lost its data forwards the reads of the secrets that it lacks."""
     def lagging():
         return {region for group in groups for region in deployment.lagging_members(node, group)}
     deployment, deadline = world.deployment, time.monotonic() + RETURN_SECONDS
     groups = (GROUP, "@identities") if world.plan.mode == "automatic" else (GROUP,)
-    if not deployment.witness:
+    if not deployment.witness and not world.nemesis.damaged:
         return True
     if world.nemesis.impaired_nodes():
         return False  # a node that hangs makes its region look unreachable in that report

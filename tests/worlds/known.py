@@ -22,9 +22,9 @@ class Known:
 KNOWN = [
     Known("started-alone", "A region that has lost its group, and starts without reaching any member, serves clients as if it had no group. "
           "Its tokens work nowhere else. A region with a witness waits instead.",
-          "secret-kept identity-kept token", "started-alone !unanswered !witness", (1000143, 1000086)),
+          "secret-kept identity-kept token", "started-alone !unanswered !witness", (3151, 5557, 6546)),
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
-          "writes secret-kept replacement", "before-key keyed|impaired keyed|!wrong-state", (68, 108)),
+          "secret-kept", "before-key keyed !wrong-state", (1010880, 1010856)),
 ]
 
 

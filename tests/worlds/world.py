@@ -158,7 +158,7 @@ class World:
         if not checks.check_all(self):
             return
         if nemesis.is_whole():
-            if checks.check_witness(self):
+            if checks.check_recovery(self):
                 nemesis.damaged.clear()
                 self.calm_since = time.monotonic() if not nemesis.active else None
         elif nemesis.active == [fault for fault in nemesis.active if fault.undo is None]:
