@@ -95,10 +95,12 @@ struct witness_counts {
     size_t all, unreached;
 };
 
+/* A witness that was added by a command does not count. Its record would have been lost together
+ * with the group, and a site must go on serving while the machines that it has invited join. */
 static void count_witness(void *arg, const struct peer_region *region) {
     struct witness_counts *counts = arg;
 
-    if (peer_region_is_witness(region) && !region->is_paused) {
+    if (peer_region_is_witness(region) && region->configured != NULL && !region->is_paused) {
         counts->all++;
         counts->unreached += region->probes.result_ms == 0 || region->probes.failures > 0;
     }

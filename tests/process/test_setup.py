@@ -402,7 +402,10 @@ def test_every_step_can_be_repeated_and_a_witness_is_invited_with_the_sites(mach
     assert "redoubt protect" in redoubt(*init, EAST).stdout
     assert "already" in redoubt(*init, EAST).stdout and f"not of {WEST}" in redoubt(*init, WEST, status=1).stderr
     guests = (b.host, f"{WEST}={c.host}", f"{EUROPE}=witness@{d.host}")
-    for machine, invitation in zip((b, c, d), a.start().invite(*guests)):
+    invitations = a.start().invite(*guests)
+    time.sleep(1)  # the site notices that none of its new peers answers, and must serve all the same
+    client(a.admin()).create_secret(Name="meanwhile", SecretString="x")
+    for machine, invitation in zip((b, c, d), invitations):
         assert ("redoubt protect" in machine.join(invitation, "--if-missing").stdout) == (machine is not b)
         assert "already" in machine.start().join("", "--if-missing").stdout
     assert json.loads(a.run("invite", *guests, "--if-missing", "--json").stdout) == {"invitations": []}
