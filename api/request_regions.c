@@ -106,6 +106,13 @@ static void count_witness(void *arg, const struct peer_region *region) {
     }
 }
 
+bool confirmation_expects_witness(struct peer_regions *regions) {
+    struct witness_counts counts = {0};
+
+    peer_regions_each(regions, count_witness, &counts);
+    return counts.all > 0;
+}
+
 bool confirmation_awaits_witness(struct confirmation *confirmation, struct peer_regions *regions,
                                  const struct world *world) {
     struct witness_counts counts = {0};

@@ -35,6 +35,8 @@ struct confirmation {
 /* Returns true if reads may proceed or `confirmation` is NULL. The local state must be current. */
 bool confirmation_is_over(struct confirmation *confirmation, struct engine *engine,
                           struct peer_regions *regions, const struct world *world);
+/* Returns true if [peers] has a witness that is neither removed nor paused. */
+bool confirmation_expects_witness(struct peer_regions *regions);
 /* Returns true until the witnesses in [peers] have been reachable for long enough to probe this
  * region. A witness exists only for failover groups, so a region that has a witness and no group
  * has probably lost one. Call this function only while currency_is_unaware is true. */

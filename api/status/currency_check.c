@@ -3,6 +3,7 @@
 #include "api/currency.h"
 #include "api/group_monitor.h"
 #include "api/identity_home.h"
+#include "api/request_regions.h"
 #include "api/response.h"
 #include "base/log.h"
 #include "cluster/scheduler/scheduler.h"
@@ -210,7 +211,8 @@ static bool is_discovering(struct currency_checker *checker, size_t n_known) {
 /* Returns true if this region may belong to a group that it does not know of. Usually the answer of
  * any peer ends that doubt. A peer knows only its own groups, though. After a loss of data, a
  * region without groups therefore needs the answer of the home of the identities, or of every peer
- * if it is the home itself. */
+ * if it is the home itself. A restart forgets that loss, so missing identities and a witness in
+ * [peers] count as signs of a loss too. */
 static bool is_unaware(struct currency_checker *checker, const struct view *view, size_t n_groups) {
     const struct service *service = checker->service;
     char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1],
@@ -240,8 +242,10 @@ static bool is_unaware(struct currency_checker *checker, const struct view *view
             has_heard_home |= is_heard && strcmp(home, region) == 0;
         }
     } while (region[0] != '\0');
+    const bool may_have_lost = checker->has_seen_loss || atomic_load(&service->awaits_identities) ||
+                               confirmation_expects_witness(service->regions);
     const bool has_heard_enough =
-        n_heard > 0 && (!checker->has_seen_loss || has_heard_home || n_heard == n_peers);
+        n_heard > 0 && (!may_have_lost || has_heard_home || n_heard == n_peers);
 
     checker->has_heard_peer =
         !is_discovering(checker, n_heard + n_groups) && (n_groups > 0 || has_heard_enough);

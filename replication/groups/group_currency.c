@@ -230,7 +230,8 @@ struct group_verdict group_currency_evaluate(struct currency_watch *watch,
     const uint64_t reached_ms =
         later(reached_time(scene, primary), later(watch->excused_ms, watch->began_ms));
     const uint64_t until_ms = later(watch->caught_up_ms, watch->excused_ms) + CURRENCY_LAG_MS;
-    const uint64_t limit_ms = watch->caught_up_ms + CURRENCY_FAILOVER_MS;
+    /* The limit does not count from `caught_up_ms`, because an answer can arrive seconds late. */
+    const uint64_t limit_ms = watch->fresh_ms + CURRENCY_FAILOVER_MS;
 
     FIELD_SET(opinion, is_cut_off, !is_within(scene, reached_ms, patience_ms));
     return (struct group_verdict){.id = group->id,

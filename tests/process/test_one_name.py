@@ -283,6 +283,19 @@ def test_a_rebuilt_home_is_not_current_without_its_identities():
         assert cluster.client(EAST, service="iam").get_user(UserName="kept")
 
 
+def test_a_rebuilt_member_that_restarts_again_is_not_current():
+    """Only a region outside the group answers, and the second start shows no loss to that region."""
+    with home_deployment(regions=(*REGIONS, OUTSIDE), has_faults=False) as cluster:
+        cluster.kill(EAST)
+        cluster.kill(EUROPE)
+        rebuild(cluster, WEST)
+        for _ in range(2):
+            cluster.start(WEST, wait=False)
+            time.sleep(10)
+            assert "x-redoubt-behind-ms" in wire.call(cluster, "GetSecretValue", {"SecretId": NAME}, region=WEST).headers
+            cluster.kill(WEST)
+
+
 # --- Our own clients ---
 
 def roll_back(cluster, node):
