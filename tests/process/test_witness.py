@@ -254,7 +254,8 @@ def test_a_rebuilt_site_that_reaches_only_the_witness_does_not_call_its_secrets_
 
 
 def assert_refuses_everything(cluster):
-    calls = [lambda: cluster.client(EAST).get_secret_value(SecretId=NAME), lambda: cluster.client(EAST).create_secret(Name=NAME, SecretString="again"),
+    calls = [lambda: cluster.client(EAST).get_secret_value(SecretId=NAME),
+             lambda: cluster.client(EAST).create_secret(Name=NAME, SecretString="again"),
              lambda: cluster.client(EAST, service="iam").delete_user(UserName="kept")]
     for call in calls:
         with pytest.raises(botocore.exceptions.ClientError, match="has not heard from its peers"):
