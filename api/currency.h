@@ -37,7 +37,8 @@ bool currency_holds(struct currency *currency);
 uint64_t currency_lapse_ms(const struct currency *currency);
 /* Returns true for a moment after the start, while the first verdict may be missing. */
 bool currency_is_settling(const struct currency *currency);
-/* Returns true while no peer has told this region of its groups since the start. */
+/* Returns true if this region may have lost a failover group, because too few of its peers have
+ * answered since the node started. */
 bool currency_is_unaware(struct currency *currency);
 /* Returns NULL if the node is current, and otherwise a static sentence. */
 const char *currency_reason(struct currency *currency);

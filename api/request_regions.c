@@ -95,8 +95,9 @@ struct witness_counts {
     size_t all, unreached;
 };
 
-/* A witness that was added by a command does not count. Its record would have been lost together
- * with the group, and a site must go on serving while the machines that it has invited join. */
+/* Counts only the witnesses in the configuration file, because that file survives a loss of data.
+ * A witness that a command has added is recorded in the store, and so is no sign of such a loss.
+ * Counting that witness would stop a site from serving until its invited machines had joined. */
 static void count_witness(void *arg, const struct peer_region *region) {
     struct witness_counts *counts = arg;
 

@@ -35,11 +35,14 @@ struct confirmation {
 /* Returns true if reads may proceed or `confirmation` is NULL. The local state must be current. */
 bool confirmation_is_over(struct confirmation *confirmation, struct engine *engine,
                           struct peer_regions *regions, const struct world *world);
-/* Returns true if [peers] has a witness that is neither removed nor paused. */
+/* Returns true if the configuration file lists a witness under [peers], and no administrator has
+ * removed or paused that witness. */
 bool confirmation_expects_witness(struct peer_regions *regions);
-/* Returns true until the witnesses in [peers] have been reachable for long enough to probe this
- * region. A witness exists only for failover groups, so a region that has a witness and no group
- * has probably lost one. Call this function only while currency_is_unaware is true. */
+/* Returns true if requests must wait for the witnesses in [peers]. A witness exists only for
+ * failover groups, so a region that has a witness and no group has probably lost its group. The
+ * wait ends LIMIT_CONFIRMATION_MS after all witnesses have answered. By then, a witness that has
+ * such a group has probed this region, and confirmation_is_over continues the wait.
+ * Call this function only while currency_is_unaware is true. */
 bool confirmation_awaits_witness(struct confirmation *confirmation, struct peer_regions *regions,
                                  const struct world *world);
 

@@ -177,7 +177,8 @@ enum step_result request_ask_to_read(struct request *request);
 /* Returns true while the request has to wait for the first contact with the peers
  * (request_regions.h). */
 bool request_waits_for_regions(const struct request *request);
-/* Pauses such a request, which continues in `step`. Fails the request if it has waited too long. */
+/* Pauses a request for which request_waits_for_regions is true, and then repeats `step`. Fails the
+ * request with ERR_UNAVAILABLE if it has waited too long. */
 enum step_result request_await_regions(struct request *request, enum step step);
 /* These two functions continue a read or a task that has succeeded. */
 enum step_result request_end_read(struct request *request);

@@ -693,7 +693,8 @@ bool request_waits_for_regions(const struct request *request) {
 }
 
 enum step_result request_await_regions(struct request *request, enum step step) {
-    /* The request may have waited for an election before the ordinary wait for the peers. */
+    /* The limit counts from the request's arrival. It must allow for a leader election and for the
+     * wait for the peers, because an ordinary start of a region needs both. */
     const uint64_t limit_ms = LIMIT_ELECTION_WAIT_MS + 2 * LIMIT_CONFIRMATION_MS;
 
     if (metric_clock_us() - request->start_us < limit_ms * 1000) {

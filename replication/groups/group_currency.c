@@ -230,7 +230,8 @@ struct group_verdict group_currency_evaluate(struct currency_watch *watch,
     const uint64_t reached_ms =
         later(reached_time(scene, primary), later(watch->excused_ms, watch->began_ms));
     const uint64_t until_ms = later(watch->caught_up_ms, watch->excused_ms) + CURRENCY_LAG_MS;
-    /* The limit does not count from `caught_up_ms`, because an answer can arrive seconds late. */
+    /* The limit bounds the age of this member's copy, so it counts from `fresh_ms`. `caught_up_ms`
+     * is the arrival time of a probe's answer, which the network can delay by seconds. */
     const uint64_t limit_ms = watch->fresh_ms + CURRENCY_FAILOVER_MS;
 
     FIELD_SET(opinion, is_cut_off, !is_within(scene, reached_ms, patience_ms));

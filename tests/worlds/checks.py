@@ -104,7 +104,7 @@ def check_isolated_members(world):
 def check_recovery(world):
     """Returns true if the group's own report says that all members have caught up. The witness must catch up in any case.
 
-    Clients cannot tell. They cannot read the witness, and a member that has lost its data forwards the reads of the secrets that it lacks."""
+    A client's reads cannot show this, because the witness serves no client, and a member forwards the reads of secrets that it lacks."""
     def lagging():
         return {region for group in groups for region in deployment.lagging_members(node, group)}
     deployment, deadline = world.deployment, time.monotonic() + RETURN_SECONDS
