@@ -52,7 +52,7 @@ foreach(source ${UNIT_SOURCES})
   if(name IN_LIST SANITIZED_LATE)
     set(sanitized all)
   endif()
-  suite_test(unit/${name} COMMAND ${program} RELEASE quick DEV ${sanitized} TIMEOUT 400 COST ${SUITE_FIRST} ${more})
+  suite_test(unit/${name} COMMAND ${program} RELEASE quick DEV ${sanitized} TIMEOUT 400 FIRST FILES tests/unit/${source} ${more})
 endforeach()
 target_link_libraries(unit_net_peer_regions PRIVATE state) # it applies the commands that change peers
 target_link_options(unit_api_admin_faults PRIVATE -Wl,--wrap=peer_client_knows,--wrap=peer_client_wake)

@@ -2,7 +2,7 @@
 """Runs the usual linters. They read the files that were added after BEGAN; a file that was only moved is not new.
 
 clang compiles the old files with the warnings that gcc has, and clang-tidy reports those warnings for the new files. Both are slow, so they read
-only the files that changed since the previous release, unless --unchanged is given.
+only the files that changed since the previous release. --recent and --unchanged choose fewer or more.
 """
 import argparse
 import concurrent.futures
@@ -15,9 +15,11 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "process"))
+sys.path.insert(0, str(ROOT / "tests" / "runner"))
 
 from npm import installed_client  # noqa: E402
 from releases import PREVIOUS, RELEASES  # noqa: E402
+from table import previous_submission  # noqa: E402
 
 BEGAN = "2492df2"
 GCC_ONLY = "-Wno-unknown-warning-option"  # the commands are gcc's, and turn off warnings that clang does not have
@@ -81,7 +83,8 @@ def changed_code(commit: str) -> set[str]:
 
 
 def c_sources(options: argparse.Namespace) -> set[str]:
-    paths = git("ls-files", "--cached", "--others", "--exclude-standard") if options.unchanged else changed_code(RELEASES[PREVIOUS])
+    since = previous_submission() if options.recent else RELEASES[PREVIOUS]
+    paths = git("ls-files", "--cached", "--others", "--exclude-standard") if options.unchanged else changed_code(since)
     return {path for path in paths if path.endswith(".c")}
 
 
@@ -136,6 +139,7 @@ def main() -> int:
     parser.add_argument("linter", choices=linters)
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build", help="a build folder with compile_commands.json")
     parser.add_argument("--unchanged", action="store_true", help="also read the C files that have not changed since the previous release")
+    parser.add_argument("--recent", action="store_true", help="read only the C files that have changed since the previous submission")
     options = parser.parse_args()
     return linters[options.linter](options)
 

@@ -1,38 +1,70 @@
-"""promises.py finds each way in which a test behind a promise can leave CI."""
+"""promises.py finds each way in which a test behind a promise can leave CI or the gate, and each gap between the parts."""
 import pytest
 
 from promises import GUARANTEE_TABLE, TABLE, findings
 
 MARK = "pytest.mark." + "tier_all"  # written in parts, or CMake would split this file
-IN_CI = {"process/loss", "process/theft", "unit/keys"}
+TESTS = {"process/loss": "full", "process/loss.slow": "full", "process/theft": "full", "unit/keys": "quick", "process/access": "full",
+         "process/golden": "quick", "process/readme": "quick"}
+PARTS = """[quick]
+tier = "quick"
+tests = "*"
+[gate]
+tests = "process/loss process/access"
+[security]
+turn = 1
+owns = "crypto/"
+tests = "process/theft"
+[rest]
+tier = "all"
+tests = "*"
+"""
 FILES = {
+    "tests/parts.toml": PARTS,
     "docs/guarantees.md": "# Guarantees\n\n## Failures\n\n| failure | result |\n|---|---|\n| A node is lost | nothing |\n",
     GUARANTEE_TABLE: "A node\tprocess/loss\n",
-    "docs/security.md": "# Security\n\n## Attackers\n\n| who | gets |\n|---|---|\n| takes a disk | names |\n\n## Keys\n\n| key | how |\n",
-    TABLE: "# A comment.\ntakes a disk\tprocess/theft::test_disk\nKeys\tunit/keys\n",
+    "docs/security.md": "# Security\n\n## Attackers\n\n| who | gets |\n|---|---|\n| has a valid key | its rights |\n"
+                        "| takes a disk | names |\n\n## Keys\n\n| key | how |\n",
+    TABLE: "# A comment.\nhas a valid key\tprocess/access\ntakes a disk\tprocess/theft::test_disk\nKeys\tunit/keys\n",
     "tests/process/test_loss.py": "def test_node(): pass\n",
     "tests/process/test_theft.py": f"def test_disk(): pass\n@{MARK}\ndef test_tool(): pass\n",
 }
 
 
-def check(root, changes=(), in_ci=IN_CI):
+def check(root, changes=(), tiers=(), paths=("crypto/keys.c", "docs/keys.md")):
     for name, text in (FILES | dict(changes)).items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
-    return list(findings(root, in_ci))
+    return list(findings(root, [("release", tier, name) for name, tier in (TESTS | dict(tiers)).items()], list(paths)))
 
 
 def test_a_case_that_no_page_relies_on_may_be_outside_ci(tmp_path):
     assert check(tmp_path) == []
 
 
-@pytest.mark.parametrize("test", sorted(IN_CI))
+@pytest.mark.parametrize("test", ["process/loss", "process/theft", "unit/keys"])
 def test_a_file_leaves_ci(tmp_path, test):
-    [finding] = check(tmp_path, in_ci=IN_CI - {test})
+    [finding] = check(tmp_path, tiers={test: "all"})
     assert finding.endswith(f"CI runs no test {test}")
 
 
+@pytest.mark.parametrize("test", ["process/loss", "process/loss.slow", "process/access", "process/golden", "process/readme"])
+def test_a_test_leaves_the_gate(tmp_path, test):
+    moved = PARTS.replace("[gate]", f'[other]\nturn = 2\ntests = "{test}"\n[gate]')
+    found = check(tmp_path, {"tests/parts.toml": moved}, {test: "full"})
+    assert f"tests/parts.toml: {test} must be in the gate" in found and all(finding.endswith("must be in the gate") for finding in found)
+
+
+def test_a_new_test_and_a_new_folder_need_a_part(tmp_path):
+    [test, folder] = check(tmp_path, tiers={"process/new": "full"}, paths=["crypto/keys.c", "new/code.c"])
+    assert "no part of the tier full has release:process/new" in test and "no part owns new/code.c" in folder
+
+
 @pytest.mark.parametrize("name, text, words", [
+    ("tests/parts.toml", PARTS.replace("turn = 1\n", ""), "security needs a turn"),
+    ("tests/parts.toml", PARTS.replace("turn = 1", "turn = 4"), "security needs a turn"),
+    ("tests/parts.toml", PARTS.replace("process/theft", "process/theft process/renamed"), "names process/renamed, which matches no test"),
+    ("tests/parts.toml", PARTS.replace("crypto/", "crypto/ moved/"), "owns moved/, which matches no file"),
     ("tests/process/test_loss.py", f"@{MARK}\ndef test_node(): pass\n", "has cases outside CI"),
     ("tests/process/test_theft.py", f"@{MARK}\ndef test_disk(): pass\n", "is marked"),
     ("tests/process/test_theft.py", f"pytestmark = {MARK}\ndef test_disk(): pass\n", "is marked"),

@@ -105,16 +105,19 @@ needs("mount;procps;binutils" helm)
 needs("lintian;curl;jq" packages)
 needs("cpio;iproute2;mount;qemu-user-static;python3-pip;python3-venv;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
 
-# The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
-set(COST_OF_MOST 20)
-set(COSTS bare_debian=1200 packages=900 portable=800 console=900 guarantees=400 group_clients=60 group_keys=90 one_name=60 witness=120 witness_secrecy=50 balancers=45 group_automatic=250 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
-    production=2000 protect=30 renewal=60 settings=70
-    crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=900 backup_targets=120 history_members=120
-    damaged_stores=110 sick_nodes=110 directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
-    canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80
-    tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 every_administration=75 link_faults=75 help=70 kms=70 lost_regions=70 runbooks_quorum=70
-    audit=65 runbooks_machines=65 backup=60 history_groups=60 status_links=60 failover_groups=55 faults_page=55 federation=55 identity_home=55
-    manual_regions=55 rotation_faults=55 golden=50 sandbox=50 surface=50 crash=25 harness=3 health=3 versions=3 wire=3)
+# The former releases that a file runs, besides those that it names in a call of release_binary().
+set(RELEASES_monitoring 0.2.0)
+set(RELEASES_upgrade 0.1.0 0.2.0 0.3.0)
+
+# The folders that hold a file's cases or data.
+set(FILES_console tests/process/browser)
+set(FILES_js tests/process/js)
+set(FILES_soak tests/process/porcupine)
+set(FILES_surface tests/golden/surface_0.2.0.txt tests/golden/surface_0.3.0.txt tests/process/surface_scenario.py)
+
+# No other suite on real time runs beside these files. `production` runs eleven machines, and took five times as long beside two browsers. The others
+# compile programs, or run nodes under qemu, which may otherwise not finish a TLS handshake within the peers' timeout.
+set(ALONE production bare_debian install kit_downloads packages portable signing_helper tools_go tools_java tools_rust tools_sdks)
 
 # These files can come near the usual timeout on a slow machine. They build, wait for many failovers, or check a hundred views.
 set(LONG console group_automatic group_home guarantees history_groups machines_deployed one_name production soak upgrade witness)
@@ -156,10 +159,14 @@ foreach(source ${PROCESS_SOURCES})
     list(APPEND more TSAN all)
   endif()
 
-  set(cost ${COST_OF_MOST})
-  if("${COSTS};" MATCHES "(^|;)${what}=([0-9]+);")
-    set(cost ${CMAKE_MATCH_2})
+  if(what IN_LIST ALONE)
+    list(APPEND more SUITES 3)
+  else()
+    list(APPEND more SUITES 1)
   endif()
+  file(READ ${source} text)
+  string(REGEX MATCHALL "release_binary\\(\"[0-9.]+" releases "${text}")
+  list(TRANSFORM releases REPLACE ".*\"" "")
   if(what STREQUAL "false_alarms")
     list(APPEND more TIMEOUT 900)
   elseif(what IN_LIST ALL) # most of these compile the program or another project's tools first
@@ -167,17 +174,13 @@ foreach(source ${PROCESS_SOURCES})
   elseif(what IN_LIST LONG)
     list(APPEND more TIMEOUT 3600)
   endif()
-  suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}
+  suite_pytest(process/${what} ${source} ${more} PROGRAMS ${PROGRAMS} RELEASES ${releases} ${RELEASES_${what}} FILES ${FILES_${what}}
                PACKAGES ${COMMON_PACKAGES} ${PACKAGES_${what}} ENVIRONMENT ${ENVIRONMENT})
 endforeach()
 if(TEST process/false_alarms)
   set_tests_properties(process/false_alarms PROPERTIES RUN_SERIAL ON)
 endif()
-# This test runs eleven machines, and took five times as long beside two browsers. It therefore starts first, which its cost in COSTS ensures. On two
-# processors it shares the machine only with the tests in the background.
-set_tests_properties(process/production PROPERTIES PROCESSORS 3)
-# Beside four other tests, a node under qemu or ThreadSanitizer may not finish a TLS handshake within the peers' timeout.
-set_tests_properties(process/portable PROPERTIES PROCESSORS 4)
+# Beside more than one other test, a node under ThreadSanitizer may not finish a TLS handshake within the peers' timeout.
 if(SUITE_BUILD STREQUAL TSAN)
   get_property(tests DIRECTORY PROPERTY TESTS)
   set_tests_properties(${tests} PROPERTIES PROCESSORS 2)

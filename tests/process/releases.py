@@ -2,6 +2,7 @@
 import os
 import pathlib
 import shutil
+import sys
 
 from programs import cached, run
 
@@ -29,3 +30,7 @@ def release_binary(version: str) -> str:
         (source / "build" / "redoubt").rename(folder / "redoubt")
         shutil.rmtree(source)
     return str(cached(f"redoubt-{commit}", "redoubt", build))
+
+
+if __name__ == "__main__":  # tests/run builds the releases before it starts the tests that need them
+    print(release_binary(sys.argv[1]))

@@ -8,8 +8,9 @@ target_link_libraries(sim_region PRIVATE sim_kit)
 # With sanitizers on it takes seven times as long, and runs a few seeds against libraft's own source with assertions and sanitizers
 # (the fixture is in tests/sim).
 if(REDOUBT_SANITIZE MATCHES "address")
-  suite_test(sim/region_checked COMMAND ${LIBRAFT_CHECKED} $<TARGET_FILE:sim_region> --from 1 --to 5 DEV full COST 30 PROGRAMS sim_region)
+  suite_test(sim/region_checked COMMAND ${LIBRAFT_CHECKED} $<TARGET_FILE:sim_region> --from 1 --to 5 DEV full BACKGROUND PROGRAMS sim_region
+             FILES tests/sim_region tests/sim_kit)
   set_tests_properties(sim/region_checked PROPERTIES FIXTURES_REQUIRED libraft_checked)
 else()
-  suite_test(sim/region COMMAND sim_region RELEASE quick COST 40)
+  suite_test(sim/region COMMAND sim_region RELEASE quick BACKGROUND)
 endif()

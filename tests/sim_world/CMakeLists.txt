@@ -27,14 +27,15 @@ target_link_libraries(sim_world PRIVATE sim_world_objects sim_world_small)
 
 # With sanitizers on it takes many times as long, and runs a few seeds, against libraft's own source with assertions and sanitizers.
 if(REDOUBT_SANITIZE MATCHES "address")
-  suite_test(sim/world_checked COMMAND ${LIBRAFT_CHECKED} $<TARGET_FILE:sim_world> --from 1 --to 5 DEV full COST 30 PROGRAMS sim_world)
+  suite_test(sim/world_checked COMMAND ${LIBRAFT_CHECKED} $<TARGET_FILE:sim_world> --from 1 --to 5 DEV full BACKGROUND PROGRAMS sim_world
+             FILES tests/sim_world tests/sim_kit)
   set_tests_properties(sim/world_checked PROPERTIES FIXTURES_REQUIRED libraft_checked)
   return()
 endif()
-suite_test(sim/world COMMAND sim_world RELEASE quick COST 60)
-suite_test(sim/world_past COMMAND sim_world --past RELEASE quick COST 20)
-suite_test(sim/world_groups COMMAND sim_world --groups RELEASE quick COST 20)
-suite_test(sim/world_majority COMMAND sim_world --majority RELEASE quick COST 10)
+suite_test(sim/world COMMAND sim_world RELEASE quick BACKGROUND)
+suite_test(sim/world_past COMMAND sim_world --past RELEASE quick BACKGROUND)
+suite_test(sim/world_groups COMMAND sim_world --groups RELEASE quick BACKGROUND)
+suite_test(sim/world_majority COMMAND sim_world --majority RELEASE quick BACKGROUND)
 
 # Bugs on purpose, each a program with one source changed: what defines the same as a member of a library takes its place.
 set(mutants ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py)
@@ -53,6 +54,6 @@ foreach(line ${names})
   if(${CMAKE_SOURCE_DIR}/${source} IN_LIST small_sources)
     target_compile_options(sim_world_${name} PRIVATE ${small_options})
   endif()
-  suite_test(sim/world_finds_${name} COMMAND ${PYTHON} ${mutants} catch ${name} $<TARGET_FILE:sim_world_${name}> RELEASE all COST 10
+  suite_test(sim/world_finds_${name} COMMAND ${PYTHON} ${mutants} catch ${name} $<TARGET_FILE:sim_world_${name}> RELEASE all BACKGROUND
              PROGRAMS sim_world_${name})
 endforeach()

@@ -1,20 +1,21 @@
 # The specification of the replication, in every state it has (check.py says more). It does not depend on the build, so it runs in one.
 set(CHECK ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/check.py)
-suite_test(spec/names COMMAND ${CHECK} names RELEASE quick COST ${SUITE_FIRST})
+set(SPIN COMPILES PACKAGES spin FILES replication/spec) # SPIN compiles each model into a program
+suite_test(spec/names COMMAND ${CHECK} names RELEASE quick FIRST)
 foreach(what names_again writes both taken)
-  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full BACKGROUND COST 30 PACKAGES spin)
+  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full ${SPIN})
 endforeach()
-suite_test(spec/planted COMMAND ${CHECK} planted ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
+suite_test(spec/planted COMMAND ${CHECK} planted ${CMAKE_C_COMPILER} RELEASE all ${SPIN})
 foreach(what groups recovery identities members witness)
-  suite_test(spec/${what}_planted COMMAND ${CHECK} ${what}_planted ${CMAKE_C_COMPILER} RELEASE all COST 300 TIMEOUT 3600 PACKAGES spin)
+  suite_test(spec/${what}_planted COMMAND ${CHECK} ${what}_planted ${CMAKE_C_COMPILER} RELEASE all ${SPIN})
 endforeach()
 foreach(what switchover failovers pages snapshot majority restart three_commands rewinds failing_items late_messages restore restore_decline restore_failover
         restore_pages elections snapshot_failover majority_pages majority_restore majority_switchover majority_failing majority_reads
         majority_late_pages majority_pipeline majority_elections power_cut rollback heir rebuild identities witness witness_restart witness_lies)
-  suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full BACKGROUND COST 30 PACKAGES spin)
+  suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full ${SPIN})
 endforeach()
 foreach(what identities_deltas members_promotion members_replacement)
-  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full BACKGROUND COST 3 PACKAGES spin)
+  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full ${SPIN})
 endforeach()
 # These are the configurations in BEYOND_CI of check.py.
 foreach(what groups_trusted_restarts groups_rollback_failover groups_rollback_restart groups_rollback_late_messages groups_rollback_late_receipt
@@ -22,5 +23,5 @@ foreach(what groups_trusted_restarts groups_rollback_failover groups_rollback_re
         identities_takeovers identities_three_entries identities_restore identities_late_pages members_addition members_joining_primary
         members_removal members_two_removals members_promotion_removal members_deposed_primary groups_witness_pages groups_witness_rebuild
         groups_witness_rollback)
-  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
+  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE all ${SPIN})
 endforeach()

@@ -1,5 +1,5 @@
 # Random worlds in the simulator. README.md describes them.
-suite_pytest(sim/worlds ${CMAKE_CURRENT_SOURCE_DIR}/test_worlds.py RELEASE full BACKGROUND COST 300 PROGRAMS redoubt simulate
+suite_pytest(sim/worlds ${CMAKE_CURRENT_SOURCE_DIR}/test_worlds.py RELEASE full BACKGROUND PROGRAMS redoubt simulate
              ENVIRONMENT REDOUBT_BUILD=${CMAKE_BINARY_DIR})
 
 # The script `coverage` sets this option in a build folder of its own. The simulator calls __gcov_dump() before it kills a node.
