@@ -108,7 +108,7 @@ def mypy(options: argparse.Namespace) -> int:
     """Tests need no types, so findings in the modules of tests/process that benchmarks import are not reported.
     The package and the examples are checked strictly."""
     paths = [path for path in new_scripts(".py", b"python3?")
-             if not path.startswith("tests/") or re.match(r"tests/runner/(?!test_)", path)]
+             if not path.startswith("tests/") or re.match(r"tests/runner/(?!test_|small_project)", path)]
     strict = [path for path in paths if path.startswith(("python/", "examples/"))]
 
     def check(level: str, files: list[str]) -> int:

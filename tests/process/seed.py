@@ -1,4 +1,4 @@
-"""The seed and the length of the random tests. The seed is fixed unless REDOUBT_SEED repeats a run or `tests/run all` sets REDOUBT_FRESH_SEED.
+"""The seed and the length of the random tests. The seed is fixed unless REDOUBT_SEED repeats a run or the tier all sets REDOUBT_FRESH_SEED.
 
 tests/unit/support/seed.h has the same rule.
 """

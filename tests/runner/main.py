@@ -56,7 +56,8 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     if words and not ours.tier:
         for word in [] if len(words) == 1 and words[0] in COMMANDS else words:
             if word not in parts.read():
-                parser.error(f"there is no tier or part {word!r}. The parts are {', '.join(parts.read())}. To select tests by name: tests/run -R {word}")
+                parser.error(f"there is no tier or part {word!r}. The parts are {', '.join(parts.read())}. "
+                             f"To select tests by name: tests/run -R {word}")
         if options:
             parser.error(f"{options[0]} is not an option for parts. A part always runs whole")
     if ours.rest and not ours.tier:

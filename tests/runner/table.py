@@ -29,7 +29,7 @@ def read_rows() -> dict[str, Row]:
             name, commit, *pairs = line.split()
             rows[name] = Row(commit.strip("-"), {key: int(value) for key, value in (pair.split("=") for pair in pairs)})
         except ValueError:
-            raise BuildError(f"{PATH}:{number}: a row has a name, a commit or -, and numbers such as seconds=60. Correct or delete this row") from None
+            raise BuildError(f"{PATH}:{number}: a row has a name, a commit or -, and numbers such as seconds=60. Correct or delete it") from None
     return rows
 
 

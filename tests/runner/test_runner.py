@@ -1,89 +1,12 @@
 """tests/run with real CMake, ctest, pytest and cmocka, on a small project whose tests pass, fail, skip and run late on demand."""
 import itertools
-import json
 import os
 import pathlib
 import re
-import shutil
-import subprocess
 
 import pytest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-SHARED = ("run", "suite.cmake", "conftest.py", "pytest.ini", "runner/main.py", "runner/build.py", "runner/summary.py", "process/timing.py",
-          "process/seed.py", "process/evidence.py", "process/repeats.py", "process/simulator.py", "unit/support/skip.h", "unit/support/timing.h")
-PRESETS = {"version": 6, "configurePresets": [
-    {"name": name, "generator": "Ninja", "binaryDir": f"${{sourceDir}}/{folder}", "cacheVariables": variables}
-    for name, folder, variables in (("release", "build", {}), ("dev", "build-dev", {"REDOUBT_SANITIZE": "address"}),
-                                    ("tsan", "build-tsan", {"REDOUBT_SANITIZE": "thread"}), ("clang", "build-clang", {"REDOUBT_FUZZ": "ON"}))]}
-PYTEST = "suite_pytest(process/it ${CMAKE_SOURCE_DIR}/tests/process/test_it.py RELEASE quick)"
-PREAMBLE = """import os, subprocess, time
-import pytest
-import evidence
-from seed import SEED
-from timing import assert_duration
-def count(name):
-    with open('runs', 'a') as file:
-        file.write(name + ' ')
-    return open('runs').read().split().count(name)
-"""
-CMOCKA = """add_executable(it it.c)
-target_include_directories(it PRIVATE .)
-target_link_libraries(it cmocka)
-suite_test(unit/it COMMAND it RELEASE quick)"""
-
-
-class Project:
-    def __init__(self, folder):
-        self.folder, self.temporary = folder, folder / "tmp"
-        self.temporary.mkdir()
-        for name in SHARED:
-            self.write(f"tests/{name}", "")
-            shutil.copy(ROOT / "tests" / name, folder / "tests" / name)
-        self.write("scripts/deps", '#!/bin/sh\nshift\necho "$@" >>installed\n').chmod(0o755)
-        self.write("CMakePresets.json", json.dumps(PRESETS))
-
-    def write(self, name, text):
-        path = self.folder / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text)
-        return path
-
-    def define(self, *lines, language="NONE"):
-        self.write("CMakeLists.txt", "\n".join(["cmake_minimum_required(VERSION 3.25)", f"project(small {language})", "enable_testing()",
-                                                "include(tests/suite.cmake)", *lines, ""]))
-
-    def define_pytest(self, text, name="process/it", options="RELEASE quick"):
-        self.write("tests/process/test_it.py", f"{PREAMBLE}{text}\n")
-        self.define(PYTEST.replace("process/it", name).replace("RELEASE quick", options))
-
-    def define_cmocka(self, *bodies, more=()):
-        cases = "".join(f"static void case_{i}(void **state) {{ {body} }}\n" for i, body in enumerate(bodies))
-        table = ", ".join(f"cmocka_unit_test(case_{i})" for i in range(len(bodies)))
-        self.write("it.c", f'#include "tests/unit/support/skip.h"\n#include "tests/unit/support/timing.h"\n{cases}'
-                           f"int main(void) {{ const struct CMUnitTest all[] = {{{table}}}; return cmocka_run_group_tests(all, NULL, NULL); }}\n")
-        self.define(CMOCKA, *more, language="C")
-
-    def run(self, *arguments, status=0, **settings):
-        """Returns the summary, or all output when the run ended without one."""
-        environment = {name: value for name, value in os.environ.items() if name != "CI" and not name.startswith(("REDOUBT_", "PYTEST_"))}
-        done = subprocess.run([self.folder / "tests" / "run", *arguments], env={**environment, "TMPDIR": str(self.temporary), **settings},
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
-        self.output = done.stdout
-        assert done.returncode == status, done.stdout
-        return done.stdout.rpartition("== summary")[2]
-
-    def ran(self):
-        """Returns "TITLE: TEST TEST..." for each stage of the last run."""
-        stages = re.findall(r"(?ms)^== ([^:\n]+): \d+ tests$(.*?)(?=^== )", self.output)
-        return [f"{title}: " + " ".join(sorted(re.findall(r"Test +#\d+: (\S+)", text))) for title, text in stages]
-
-    def runs(self):
-        """Returns the names that the cases have passed to count(), in order."""
-        return (self.folder / "runs").read_text().split()
-
-    def installed(self):
-        return set((self.folder / "installed").read_text().split())
+from small_project import Project
 
 
 @pytest.fixture
@@ -129,16 +52,37 @@ def test_background_tests_have_a_low_priority_and_leave_slots_to_the_others(proj
     script = project.write("compute", '#!/bin/sh\necho "begin-$(nice)" >>runs\nuntil grep -q other runs; do sleep 0.1; done\necho end >>runs\n')
     other = project.write("other", "#!/bin/sh\nsleep 1\necho other >>runs\n")
     project.define(*(f"suite_test(a/background_{i} COMMAND sh {script} RELEASE quick BACKGROUND)" for i in range(2 * processors + 1)),
-                   f"suite_test(a/other COMMAND sh {other} RELEASE quick COST 100)")
+                   f"suite_test(a/other COMMAND sh {other} RELEASE quick FIRST)")
     project.run()
     runs = project.runs()
     assert max(itertools.accumulate((run != "end") - (run == "end") for run in runs if run != "other")) <= processors
     assert set(runs) == {f"begin-{min(os.nice(0) + 8, 19)}", "other", "end"}
 
 
+def test_three_suites_run_at_once_and_no_compiler_beside_them(project):
+    script = project.write("work", '#!/bin/sh\necho "+$1" >>runs\nsleep 0.5\necho "-$1" >>runs\n')
+    kinds = {"suite": "SUITES 1", "alone": "SUITES 3", "compiler": "COMPILES"}
+    project.define(*(f"suite_test(a/{kind}_{i} COMMAND sh {script} {kind} RELEASE quick {kinds[kind]})"
+                     for i, kind in enumerate(["suite"] * 3 + ["alone", "compiler"] + ["suite"] * 3)))
+    assert project.run().endswith("8 passed, 0 failed, 0 skipped\n")
+    running, seen = [], set()
+    for event in project.runs():
+        (running.append if event[0] == "+" else running.remove)(event[1:])
+        seen.add(" ".join(running))
+    assert seen == {"", "suite", "suite suite", "suite suite suite", "alone", "compiler"}
+
+
+def test_a_former_release_is_built_before_any_test_runs(project):
+    project.write("tests/process/releases.py", "import sys\nopen('runs', 'a').write(sys.argv[1] + ' ')\n")
+    project.define_pytest("def test_it(): count('it')", options="RELEASE quick RELEASES 0.2.0 0.1.0")
+    project.run()
+    assert project.runs() == ["0.1.0", "0.2.0", "it"]
+
+
 def test_mistakes_are_named(tiered):
+    tiered.write("tests/parts.toml", "")
     assert "no test matches" in tiered.run("-R", "nothing", status=1)
-    assert "there is no tier 'unit'" in tiered.run("unit", status=2)
+    assert "there is no tier or part 'unit'" in tiered.run("unit", status=2)
     assert "names 'asan'" in tiered.run(status=1, REDOUBT_TEST_PRESETS="asan")
 
 
