@@ -20,7 +20,7 @@ class Summary:
         self.repeated: list[str] = []
         self.flaky: list[str] = []
         self.parts: list[str] = []
-        self.advice: list[str] = []  # what is owed, and what to do next
+        self.advice: list[str] = []  # these lines name the owed parts and the next step
 
     def add(self, stage: Stage, results: list[Result]) -> None:
         """The result of a test that ran again alone replaces its first result."""
