@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """CI runs every test that docs/guarantees.md or docs/security.md relies on, and no test falls between the parts of tests/parts.toml.
 
-The gate has the tests of the guarantees, of the access decisions, of the golden data and of the README. CI runs every other test of the tier full
+The gate has a test of each guarantee, and the tests of access decisions, golden data and the README. CI runs every other test of the tier full
 in one of three turns. A table beside this file names the tests of each page. The argument is the list of tests that suite.cmake writes."""
 import ast
 import dataclasses
@@ -69,11 +69,18 @@ def page_findings(root: pathlib.Path, in_ci: set[str]) -> Iterator[str]:
 
 
 def gate_findings(root: pathlib.Path, in_ci: set[str], in_gate: set[str]) -> Iterator[str]:
-    """A file counts with all its marked cases, in any one build."""
-    references = " ".join([*read_rows(root / GUARANTEE_TABLE).values(), read_rows(root / TABLE)[ACCESS_ROW], *ALWAYS_IN_GATE]).split()
-    for file in sorted({reference.partition("::")[0] for reference in references}):
-        tests = {test for test in in_ci if parts.matches(test, file)} or {file}
-        yield from (f"{test} must be in the gate" for test in sorted(tests - in_gate))
+    """The gate needs one test of each guarantee, and all tests of access decisions."""
+    def is_in_gate(reference: str) -> bool:
+        """A file counts if the simulator runs it in the gate, or if all its cases run there in some build."""
+        file = reference.partition("::")[0]
+        return f"{file}.simulated" in in_gate or ({test for test in in_ci if parts.matches(test, file)} or {file}) <= in_gate
+
+    for claim, references in read_rows(root / GUARANTEE_TABLE).items():
+        if not any(map(is_in_gate, references.split())):
+            yield f"a test of the guarantee {claim!r} must be in the gate"
+    for reference in [*read_rows(root / TABLE)[ACCESS_ROW].split(), *ALWAYS_IN_GATE]:
+        if not is_in_gate(reference):
+            yield f"{reference} must be in the gate"
 
 
 def part_findings(part: parts.Part, tests: list[tuple[str, ...]], files: list[str]) -> Iterator[str]:

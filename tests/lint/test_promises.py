@@ -51,8 +51,13 @@ def test_a_file_leaves_ci(tmp_path, test):
 @pytest.mark.parametrize("test", ["process/loss", "process/loss.slow", "process/access", "process/golden", "process/readme"])
 def test_a_test_leaves_the_gate(tmp_path, test):
     moved = PARTS.replace("[gate]", f'[other]\nturn = 2\ntests = "{test}"\n[gate]')
-    found = check(tmp_path, {"tests/parts.toml": moved}, {test: "full"})
-    assert f"tests/parts.toml: {test} must be in the gate" in found and all(finding.endswith("must be in the gate") for finding in found)
+    [finding] = check(tmp_path, {"tests/parts.toml": moved}, {test: "full"})
+    assert finding.endswith(f"{'guarantee ' + repr('A node') if 'loss' in test else test} must be in the gate")
+
+
+def test_the_simulated_run_of_a_guarantee_is_enough_for_the_gate(tmp_path):
+    moved = PARTS.replace("process/loss ", "process/loss.simulated ").replace("process/theft", "process/theft process/loss")
+    assert check(tmp_path, {"tests/parts.toml": moved}, {"process/loss.simulated": "full"}) == []
 
 
 def test_a_new_test_and_a_new_folder_need_a_part(tmp_path):

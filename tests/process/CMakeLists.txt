@@ -117,7 +117,7 @@ set(FILES_surface tests/golden/surface_0.2.0.txt tests/golden/surface_0.3.0.txt 
 
 # No other suite on real time runs beside these files. `production` runs eleven machines, and took five times as long beside two browsers. The others
 # compile programs, or run nodes under qemu, which may otherwise not finish a TLS handshake within the peers' timeout.
-set(ALONE production bare_debian install kit_downloads packages portable signing_helper tools_go tools_java tools_rust tools_sdks)
+set(ALONE production soak bare_debian install kit_downloads packages portable signing_helper tools_go tools_java tools_rust tools_sdks)
 
 # These files can come near the usual timeout on a slow machine. They build, wait for many failovers, or check a hundred views.
 set(LONG console group_automatic group_home guarantees history_groups machines_deployed one_name production soak upgrade witness)

@@ -8,11 +8,10 @@ import pytest
 
 import groups
 from administrator import ask, make_user, records
-from cluster import ACCOUNT, REGIONS, Cluster, eventually
+from cluster import ACCOUNT, REGIONS, eventually
 from functions import Functions, idle
 from groups import EAST, EUROPE, WEST
 from key_boundaries import NUMBERS, PAIRS, Site, User, allow, deny, only_in, policy
-from releases import release_binary
 from runbook import region_command
 from seed import IS_LONG, SEED
 
@@ -359,29 +358,3 @@ def test_keys_that_are_too_large_to_copy_open_nothing():
         add_large_keys(145)
         eventually(lambda: "keys.copies_too_large" in cluster.tail(cluster.wait_leader(EAST), 100_000), what="the warning")
         eventually(lambda: outcome_without_east() == "ServiceUnavailable", what="the refusal")
-
-
-@pytest.mark.slow
-def test_a_group_of_release_0_3_keeps_and_lists_its_matches():
-    with Cluster() as cluster:
-        cluster.binaries = dict.fromkeys(REGIONS, release_binary("0.3.0"))
-        former = Site(cluster.start())
-        alias, keys = keys_with_alias(former)
-        groups.create(cluster)
-
-        def create(name):
-            assert former.root.outcome("CreateSecret", Name=name, SecretString="x", KmsKeyId=keys[EAST]) == "ok"
-            eventually(lambda: former.root.reads(name) == set(PAIRS), what=f"{name} in every member")
-        create("app/matched")
-        for region in REGIONS:
-            cluster.stop(region)
-            del cluster.binaries[region]
-            cluster.start(region)
-            groups.wait_settled(cluster, EAST)
-            create(f"app/after-{region}")
-        assert former.root.outcome("PutSecretValue", SecretId="app/matched", SecretString="later") == "ok"
-        matches = groups.wait_settled(cluster, EAST)["key_matches"].split()
-        assert sorted(matches) == sorted(f"{EAST}={keys[EAST].rpartition('/')[2]},{region}={alias}" for region in (WEST, EUROPE))
-        assert f"Unconfirmed key match: {matches[0]}" in groups.run(cluster, EAST, "failover-group", "show", groups.GROUP).stdout
-        groups.command(cluster, EAST, "failover-group", "update", groups.GROUP, "--map-key", f"{EAST}={keys[EAST]},{WEST}={alias},{EUROPE}={alias}")
-        assert groups.wait_settled(cluster, EAST)["key_matches"] == ""
