@@ -91,8 +91,13 @@ static bool find_route(struct peer_client *client, struct transfer *transfer) {
     if (call->node != 0) {
         return routes_to_node(&client->routes, call->node, ret);
     }
-    if (!peer_regions_address(client->regions, call->region, &transfer->turn, address) ||
-        (transfer->turn.is_witness && !call->may_be_to_witness)) {
+    bool found = peer_regions_address(client->regions, call->region, &transfer->turn, address);
+
+    if (found && peer_watch_avoids(&client->watch, transfer)) {
+        transfer->turn = (struct peer_turn){.wanted = transfer->turn.first + 2}; /* the next one */
+        found = peer_regions_address(client->regions, call->region, &transfer->turn, address);
+    }
+    if (!found || (transfer->turn.is_witness && !call->may_be_to_witness)) {
         return false;
     }
     route_to_region(tls_region_label(call->region, transfer->turn.is_witness).text, address, ret);

@@ -12,6 +12,7 @@ enum {
     COMPARE_MS = 400,  /* the probe waits this long before another node is probed */
     GIVE_UP_MS = 1100, /* the least time that the suspect has for its answer */
     PROBE_MS = 1500,
+    AVOID_MS = 5000, /* long enough for the silent node's region to elect another leader */
 };
 enum { SUSPECT, OTHER };
 
@@ -59,6 +60,17 @@ static struct watched_region *find_region(struct peer_watch *watch, const char *
 static void clear(struct watched_region *region) {
     region->began_ms = 0;
     region->cleared_ms = world_mono_ms(world_system());
+}
+
+/* A 503 and a repeated message both move on to the next address. Without this check they can return
+ * to the silent node at once, and wait for it a second time. */
+bool peer_watch_avoids(struct peer_watch *watch, const struct transfer *transfer) {
+    const struct watched_region *region = transfer->turn.tried == 1 && !transfer->call->is_pinned
+                                              ? find_region(watch, transfer->call->region, false)
+                                              : NULL;
+
+    return region != NULL && region->silent == address_of(transfer) &&
+           world_mono_ms(world_system()) < region->silent_until_ms;
 }
 
 void peer_watch_note_answer(struct peer_watch *watch, const struct transfer *transfer) {
@@ -163,6 +175,8 @@ uint64_t peer_watch_run(struct peer_watch *watch, struct transfer *const *active
         LOG_WARN("peer_client.node_silent", F_STR("region", region->name),
                  F_STR("detail", "a node of that region does not answer, so calls go to another"));
         clear(region);
+        region->silent = region->suspect;
+        region->silent_until_ms = now_ms + AVOID_MS;
         for (size_t k = n; k > 0; k--) {
             struct transfer *transfer = active[k - 1];
 

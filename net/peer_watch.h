@@ -15,6 +15,8 @@ struct watched_region {
     struct peer_call *probes[2]; /* the running probes of the suspect and of another address */
     size_t others_asked;
     bool has_alternative;
+    size_t silent;            /* the last address that was given up */
+    uint64_t silent_until_ms; /* new calls avoid that address until then */
 };
 
 /* The owner zeroes the struct, and sets `client`. */
@@ -29,6 +31,10 @@ struct peer_watch {
  * vain. That function may move the last transfer of `active` to the freed place. */
 uint64_t peer_watch_run(struct peer_watch *watch, struct transfer *const *active, size_t n,
                         void (*give_up)(void *arg, struct transfer *transfer), void *arg);
+/* Returns true if a transfer is about to begin with an address that was given up a moment ago. It
+ * should then try that address last, even if peer_call.address names it. Pinned calls are exempt.
+ */
+bool peer_watch_avoids(struct peer_watch *watch, const struct transfer *transfer);
 /* Notes that a transfer has got an answer. */
 void peer_watch_note_answer(struct peer_watch *watch, const struct transfer *transfer);
 

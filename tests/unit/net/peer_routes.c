@@ -28,7 +28,7 @@ static bool answer(struct server *server, SSL *ssl, const struct request *reques
             (void)usleep(5000);
         }
     }
-    if (strcmp(request->path, "/echo") != 0) {
+    if (strcmp(request->path, "/echo") != 0 && strcmp(request->path, PEER_VITALS_PATH) != 0) {
         return false;
     }
     return send_head(ssl, 200, "", request->body.len) &&
@@ -81,13 +81,14 @@ struct outcome {
     char error[256];
 };
 
-static struct outcome call_once(struct peer_client *client, const char *path, uint64_t node,
-                                unsigned timeout_ms) {
+static struct outcome call_address(struct peer_client *client, const char *path, uint64_t node,
+                                   unsigned timeout_ms, unsigned address) {
     bool is_done;
     struct peer_call *call = call_new(path, node, &is_done);
     struct outcome outcome = {.code = OK};
 
     call->timeout_ms = timeout_ms;
+    call->address = address;
     call->is_unsent = true; /* whoever reads it relies on the client */
     assert_int_equal(peer_client_call(client, call), OK);
     (void)pthread_mutex_lock(&lock);
@@ -105,6 +106,11 @@ static struct outcome call_once(struct peer_client *client, const char *path, ui
     }
     peer_call_free(call);
     return outcome;
+}
+
+static struct outcome call_once(struct peer_client *client, const char *path, uint64_t node,
+                                unsigned timeout_ms) {
+    return call_address(client, path, node, timeout_ms, 0);
 }
 
 static void assert_answered(struct peer_client *client, uint64_t node) {
@@ -226,23 +232,29 @@ static void test_no_address_answers(void **state) {
     server_stop(stranger);
 }
 
-/* Somebody who takes connections and says nothing: the call's time is for all addresses together.
- */
-static void test_silent_address(void **state) {
-    struct server *good = start(WEST);
+/* Returns a socket that takes connections and says nothing. `addresses` gets the socket's address,
+ * followed by that of `good`. */
+static int listen_silently(const struct server *good, char addresses[128]) {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof(name);
-    struct peer_client *client;
-    struct outcome outcome;
-    char addresses[128];
-    uint64_t before_ms;
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     assert_int_equal(bind(fd, (struct sockaddr *)&name, sizeof(name)), 0);
     assert_int_equal(listen(fd, 16), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&name, &len), 0);
-    (void)snprintf(addresses, sizeof(addresses), "127.0.0.1:%u,127.0.0.1:%u", ntohs(name.sin_port),
-                   good->port);
+    (void)snprintf(addresses, 128, "127.0.0.1:%u,127.0.0.1:%u", ntohs(name.sin_port), good->port);
+    return fd;
+}
+
+/* The call's time is for all addresses together. */
+static void test_silent_address(void **state) {
+    struct server *good = start(WEST);
+    struct peer_client *client;
+    struct outcome outcome;
+    char addresses[128];
+    uint64_t before_ms;
+    int fd = listen_silently(good, addresses);
+
     client = client_start(addresses);
     before_ms = world_mono_ms(world_system());
     outcome = call_once(client, "/echo", 0, 300);
@@ -251,6 +263,26 @@ static void test_silent_address(void **state) {
     assert_duration(world_mono_ms(world_system()) - before_ms, 290, 1900);
     assert_answered(client, 0); /* with time enough */
     assert_duration(world_mono_ms(world_system()) - before_ms, LIMIT_PEER_CONNECT_MS, 20000);
+    peer_client_stop(client);
+    (void)close(fd);
+    server_stop(good);
+}
+
+/* The second call asks for the silent address, and its time ends before it could be given up.
+ * On a busy machine the first call's connection can time out before the silence is noticed, so the
+ * test has several rounds. */
+static void test_no_call_returns_to_a_silent_address(void **state) {
+    struct server *good = start(WEST);
+    char addresses[128];
+    int fd = listen_silently(good, addresses);
+    struct peer_client *client = client_start(addresses);
+    enum errc code = ERR_REGION_UNREACHABLE;
+
+    for (int round = 0; round < 5 && code != OK; round++) {
+        assert_int_equal(call_address(client, "/echo", 0, 0, 1).code, OK);
+        code = call_address(client, "/echo", 0, 1400, 1).code;
+    }
+    assert_int_equal(code, OK);
     peer_client_stop(client);
     (void)close(fd);
     server_stop(good);
@@ -523,6 +555,7 @@ int main(void) {
         cmocka_unit_test(test_sent_is_sent),
         cmocka_unit_test(test_no_address_answers),
         cmocka_unit_test(test_silent_address),
+        cmocka_unit_test(test_no_call_returns_to_a_silent_address),
         cmocka_unit_test(test_lists),
         cmocka_unit_test(test_a_region_that_moves),
         cmocka_unit_test(test_nodes),
