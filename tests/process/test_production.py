@@ -7,6 +7,7 @@ import os
 import pathlib
 import platform
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -100,15 +101,27 @@ class Site:
     @contextlib.contextmanager
     def load(self):
         """No call may fail, and the counter must go on from the value that the last load has left."""
-        program = [sys.executable, "-B", pathlib.Path(__file__).with_name("production_load.py"), self.balancer.address, self.folder / "ca.crt"]
+        program = [sys.executable, "-B", "-X", "faulthandler", pathlib.Path(__file__).with_name("production_load.py"), self.balancer.address,
+                   self.folder / "ca.crt"]
         env = {"PATH": os.environ["PATH"], "AWS_EC2_METADATA_DISABLED": "true", **self.key, **self.clock.environment()}
         with subprocess.Popen(program, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=env) as process:
             first = process.stdout.readline()
-            assert first == f"{self.counter}\n", first + process.communicate(timeout=120)[0][-3000:]
+            assert first == f"{self.counter}\n", first + self.end_load(process)[-3000:]
             yield
-            last = process.communicate(timeout=120)[0]
+            last = self.end_load(process)
             assert process.returncode == 0 and int(last) > self.counter, last[-3000:]
             self.counter = int(last)
+
+    def end_load(self, process):
+        """Returns the load's output. A load that hangs is aborted, because its retries would take ten minutes, and Python then prints its stack."""
+        try:
+            return process.communicate(timeout=120)[0]
+        except subprocess.TimeoutExpired:
+            process.send_signal(signal.SIGABRT)
+            stack = process.communicate()[0].partition("Current thread")[2]
+            journals = "".join(self.machines[name].attempt(f"sudo journalctl -u {unit} -n 20").stdout
+                               for name, unit in {**dict.fromkeys(NODES, "redoubt"), "lb1": "haproxy"}.items())
+            raise AssertionError(f"the load has not ended within 120 s\n{stack}\n{journals}") from None
 
     def log_in(self):
         """Returns the current password if the database accepts it."""
