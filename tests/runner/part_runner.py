@@ -27,6 +27,11 @@ def committed_product() -> str:
     return "" if history.product(history.changed("HEAD")) else history.head()
 
 
+def is_unchanged(commit: str) -> bool:
+    """Returns true if the working tree has this commit's product. An empty string names no commit."""
+    return bool(commit) and not history.product(history.changed(commit))
+
+
 class PartRunner:
     def __init__(self, summary: Summary, spent: float = 0) -> None:
         """`spent` is the time in seconds that counts against the budget before this run has begun."""
@@ -77,22 +82,24 @@ class PartRunner:
             if selected and not fits():
                 return
         self.tried.add(part.name)
+        n_flaky = len(self.summary.flaky)
         seconds = stages.run(selected, self.summary)
-        has_passed = self.summary.counts()["failed"] == n_failed
-        note = self.record(part, commit, has_passed, seconds, self.summary.seconds_of_tests(selected))
-        self.summary.add_part(f"{part.name} {'passed' if has_passed else 'failed'} in {time.monotonic() - began:.0f} s{note}")
+        has_passed, numbers = self.summary.counts()["failed"] == n_failed, table.read(part.name).numbers
+        if has_passed and (len(self.summary.flaky) == n_flaky or not numbers):  # a failed test has often waited for a long timeout
+            numbers = self.measure(numbers, seconds, self.summary.seconds_of_tests(selected))
+        line = f"{part.name} {'passed' if has_passed else 'failed'} in {time.monotonic() - began:.0f} s"
+        if numbers.get("seconds", 0) > PART_SECONDS_MAX:
+            line += f". Split it, because a part may take {minutes(PART_SECONDS_MAX)}"
+        if is_unchanged(commit):
+            table.write(part.name, table.Row(commit if has_passed else "", numbers))
+        else:
+            line += ". The result is not recorded, because no commit has the product that was tested"
+        self.summary.add_part(line)
 
-    def record(self, part: Part, commit: str, has_passed: bool, seconds: float, seconds_of_tests: dict[str, float]) -> str:
-        """`commit` is the committed product at the part's beginning. Returns a remark for the summary."""
-        earlier = table.read(part.name)
-        if has_passed and "seconds" in earlier.numbers:
+    def measure(self, earlier: dict[str, int], seconds: float, seconds_of_tests: dict[str, float]) -> dict[str, int]:
+        """Updates the pace, and returns the new numbers for the part's row."""
+        if "seconds" in earlier:
             self.measured += seconds
-            self.recorded += earlier.numbers["seconds"]
-        if not commit or history.product(history.changed(commit)):
-            return ". The result is not recorded, because no commit has the product that was tested"
-        if not has_passed:
-            table.write(part.name, table.Row("", earlier.numbers))
-            return ""
-        longest = {name: round(each) for name, each in sorted(seconds_of_tests.items(), key=lambda item: -item[1]) if each >= LONG_TEST_SECONDS}
-        table.write(part.name, table.Row(commit, {"seconds": math.ceil(seconds)} | longest))
-        return f". Split it, because a part may take {minutes(PART_SECONDS_MAX)}" if seconds > PART_SECONDS_MAX else ""
+            self.recorded += earlier["seconds"]
+        longest = sorted(seconds_of_tests.items(), key=lambda item: -item[1])
+        return {"seconds": math.ceil(seconds)} | {name: round(each) for name, each in longest if each >= LONG_TEST_SECONDS}

@@ -6,7 +6,7 @@ import history
 import owed
 import table
 from build import BuildError
-from part_runner import PartRunner, build, committed_product
+from part_runner import PartRunner, build, committed_product, is_unchanged
 from parts import Part
 
 CANDIDATE, WORLDS = "candidate", "fresh_worlds"  # the rows of the table
@@ -23,7 +23,7 @@ def name_candidate() -> None:
     commit, former = committed_product(), table.read(CANDIDATE).commit
     if not commit:
         raise BuildError("the product has uncommitted changes. Commit them, and name the candidate again")
-    if not former or history.product(history.changed(former)):
+    if not is_unchanged(former):
         table.write(WORLDS, table.Row("", {"next": table.read(WORLDS).numbers.get("next", 0)}))
     table.write(CANDIDATE, table.Row(commit))
 
@@ -47,7 +47,7 @@ def read_worlds() -> dict[str, int]:
     """`plain` and `witness` count the worlds since the candidate, and `current` those since the latest change of the product."""
     row = table.read(WORLDS)
     counts = dict.fromkeys([*FIRST_SEEDS, "current", "next"], 0) | row.numbers
-    if not row.commit or history.product(history.changed(row.commit)):
+    if not is_unchanged(row.commit):
         counts["current"] = 0
     return counts
 
@@ -69,7 +69,7 @@ def run_worlds(runner: PartRunner, until: float) -> None:
         if subprocess.run(["tests/worlds/run", "--from", str(first), "--to", str(first + BATCH - 1)], stdin=subprocess.DEVNULL).returncode != 0:
             runner.summary.add_error("fresh worlds", f"one of the seeds {first} to {first + BATCH - 1} has failed")
             return
-        if not commit or history.product(history.changed(commit)):
+        if not is_unchanged(commit):
             raise BuildError("the product has changed while the worlds ran, so the last batch was not counted")
         table.write(WORLDS, table.Row(commit, counts | {name: counts[name] + BATCH for name in (kind, "current", "next")}))
         seconds = time.monotonic() - began

@@ -123,6 +123,14 @@ def test_a_failure_voids_the_earlier_pass_and_does_not_end_the_run(paid):
     assert paid.rows()["console"][0] == "-" and paid.rows()["nodes"][0] == paid.git("rev-parse", "HEAD")[:12]
 
 
+def test_a_flaky_run_does_not_change_the_recorded_time(new):
+    new.define_pytest("def test_it(): assert count('it') > 1", options="RELEASE full")
+    new.write("tests/parts.toml", '[flaky]\ntests = "process/it"\n')
+    new.commit()
+    new.set_numbers(flaky="seconds=77")
+    assert "Flaky:" in new.run("flaky") and new.rows()["flaky"] == [new.git("rev-parse", "HEAD")[:12], "seconds=77"]
+
+
 def test_a_result_for_an_uncommitted_product_is_not_recorded(new):
     new.write("api/code.c", "")
     assert "is not recorded" in new.run("console") and "console" in new.owed()
