@@ -100,6 +100,10 @@ class Submission:
     def time_for_the_turn(self) -> float:
         return self.runner.estimate(part for part in self.due if part.name not in self.runner.tried)
 
+    def time_reserved_against(self, part: Part) -> float:
+        """One changed part outside the turn may run even if the turn would fill the aim. The others must leave time for the turn."""
+        return 0 if part == next(each for each in self.changed if each not in self.due) else self.time_for_the_turn()
+
     def run_changed_tests(self) -> None:
         for stage in self.changed_tests():
             tests = list(stage.tests)
@@ -114,9 +118,8 @@ class Submission:
         print(f"== submission {self.number} has turn {self.turn}, and {len(self.changes)} changed files", flush=True)
         runner.run(runner.parts["gate"])
         self.run_changed_tests()
-        for position, part in enumerate(self.changed):
-            reserved = 0 if position == 0 else self.time_for_the_turn()  # the most urgent part runs even if the turn would fill the aim
-            runner.run(part, CI_LIMIT if part in self.due else CI_AIM - reserved)
+        for part in self.changed:
+            runner.run(part, CI_LIMIT if part in self.due else CI_AIM - self.time_reserved_against(part))
         for part in self.due:
             runner.run(part, CI_LIMIT)
         for part in self.owed:

@@ -180,6 +180,16 @@ def test_a_fault_in_a_changed_folder_fails_ci_outside_the_turn_of_its_part(paid,
     assert paid.ci(spent=22 * MINUTE, status=1)[:2] == [subject, "backups"] and f"Failed:\n  a/{subject} " in paid.summary
 
 
+def test_only_one_changed_part_outside_the_turn_may_use_its_time(paid):
+    """Turn 3 has `nodes` and `regions`. A part without a recorded time counts with 25 minutes, so the turn fills the aim."""
+    paid.submit()
+    paid.run("console", "backups")
+    paid.commit("nodes/code.c", "console/code.ts", "backups/code.c")
+    paid.submit()
+    paid.set_numbers(gate="", nodes="", regions="", console="", backups="")
+    assert paid.tests_of("ci", "--spent", str(10 * MINUTE))[2:] == ["nodes", "console", "regions", "backups"]
+
+
 def test_ci_runs_a_changed_test_once_and_without_the_rest_of_its_part(paid):
     paid.commit("tests/a/test_nodes.py", "tests/a/test_backups_more.py", "tests/a/test_chart.py")
     paid.submit()
