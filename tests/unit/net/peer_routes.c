@@ -28,7 +28,7 @@ static bool answer(struct server *server, SSL *ssl, const struct request *reques
             (void)usleep(5000);
         }
     }
-    if (strcmp(request->path, "/echo") != 0 && strcmp(request->path, PEER_VITALS_PATH) != 0) {
+    if (strcmp(request->path, "/echo") != 0) {
         return false;
     }
     return send_head(ssl, 200, "", request->body.len) &&
@@ -268,11 +268,17 @@ static void test_silent_address(void **state) {
     server_stop(good);
 }
 
+static bool answer_probes_too(struct server *server, SSL *ssl, const struct request *request) {
+    return strcmp(request->path, PEER_VITALS_PATH) == 0 ? send_head(ssl, 200, "", 0)
+                                                        : answer(server, ssl, request);
+}
+
 /* The second call asks for the silent address, and its time ends before it could be given up.
  * On a busy machine the first call's connection can time out before the silence is noticed, so the
  * test has several rounds. */
 static void test_no_call_returns_to_a_silent_address(void **state) {
-    struct server *good = start(WEST);
+    struct server *good =
+        server_start(paths[WEST], paths[WEST + 1], TLS1_3_VERSION, 0, answer_probes_too, NULL);
     char addresses[128];
     int fd = listen_silently(good, addresses);
     struct peer_client *client = client_start(addresses);
