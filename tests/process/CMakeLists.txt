@@ -116,7 +116,7 @@ set(FILES_soak tests/process/porcupine)
 set(FILES_surface tests/golden/surface_0.2.0.txt tests/golden/surface_0.3.0.txt tests/process/surface_scenario.py)
 
 # No other suite on real time runs beside these files. `production` runs eleven machines, and took five times as long beside two browsers. The others
-# compile programs, or run nodes under qemu, which may otherwise not finish a TLS handshake within the peers' timeout.
+# compile programs, as `soak` does with its checker, or run nodes under qemu, which may otherwise miss the timeout of a TLS handshake.
 set(ALONE production soak bare_debian install kit_downloads packages portable signing_helper tools_go tools_java tools_rust tools_sdks)
 
 # These files can come near the usual timeout on a slow machine. They build, wait for many failovers, or check a hundred views.

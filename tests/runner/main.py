@@ -10,11 +10,11 @@ Tiers, and tests by name:
 Other options go to ctest. REDOUBT_TEST_PRESETS limits the builds, for example to "dev" or "release tsan".
 
 The gate and the parts of tests/parts.toml. Each result is saved in tests/passed.tsv as soon as its part has ended:
-  tests/run gate                what every submission must pass, including the quick tier
+  tests/run gate                the quick tier and the other tests that every submission must pass
   tests/run backups console     these parts
   tests/run owed                the parts that have not passed on this product, the most urgent first
   tests/run submit              the gate, unless it has passed on these files. Then counts a submission, which gives CI its next turn
-  tests/run ci                  what .ci/run runs after the quick tier
+  tests/run ci                  the steps of .ci/run that follow the quick tier
   tests/run candidate           makes HEAD the candidate for a release
   tests/run release             the parts and the fresh worlds that the candidate still needs
 
