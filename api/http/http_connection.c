@@ -349,6 +349,12 @@ static void connection_dispatch(struct connection *connection) {
     const struct listener_options *options = &connection->listener->options;
 
     connection->in_body = false;
+    if (options->tls != NULL &&
+        !tls_stream_is_still_trusted(connection->socket.tls, options->tls)) {
+        LOG_WARN("http.authority_withdrawn", F_STR("remote", connection->remote));
+        connection_close(connection);
+        return;
+    }
     connection->exchange = exchange_new(connection);
     if (connection->exchange == NULL) {
         connection_refuse(connection, 503, "out of memory");

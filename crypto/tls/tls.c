@@ -133,6 +133,7 @@ enum errc tls_file_read(const char *path, struct buf *out, struct err *err) {
 
 static enum errc context_new(const SSL_METHOD *method, const struct tls_files *files,
                              struct tls_context **ret, struct err *err) {
+    static _Atomic uint64_t n_contexts;
     struct tls_context *context = calloc(1, sizeof(*context));
     enum errc errc = OK;
 
@@ -140,6 +141,7 @@ static enum errc context_new(const SSL_METHOD *method, const struct tls_files *f
         return err_default(err, ERR_NO_MEMORY);
     }
     CHECK(pthread_mutex_init(&context->lock, NULL) == 0);
+    context->number = ++n_contexts;
     context->ctx = SSL_CTX_new(method);
     if (context->ctx == NULL || !configure(context->ctx)) {
         ERR_clear_error();
@@ -246,6 +248,7 @@ enum errc tls_reload(struct tls_context *context, const struct tls_files *files,
     CHECK(pthread_mutex_lock(&context->lock) == 0);
     old = context->ctx;
     context->ctx = fresh->ctx;
+    context->number = fresh->number;
     CHECK(pthread_mutex_unlock(&context->lock) == 0);
     fresh->ctx = old; /* sessions keep what they need of it */
     tls_context_free(fresh);

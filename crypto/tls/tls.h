@@ -56,8 +56,8 @@ MUSTCHECK enum errc tls_server_new_open(const struct tls_files *files, struct tl
 void tls_allow_1_2(struct tls_context *context);
 void tls_context_free(struct tls_context *context);
 /* Reads the files of a server side anew: streams that are accepted from now on have them,
- * those before go on, and earlier tickets no longer resume a session. On an error nothing has
- * changed. From one thread, while others accept. */
+ * those before go on (see tls_stream_is_still_trusted), and earlier tickets no longer resume a
+ * session. On an error nothing has changed. From one thread, while others accept. */
 MUSTCHECK enum errc tls_reload(struct tls_context *context, const struct tls_files *files,
                                struct err *err);
 /* The region in the peer's verified certificate; false when there is none. */
@@ -119,6 +119,9 @@ bool tls_stream_is_open(const struct tls_stream *stream); /* the handshake is do
 /* Returns true if the handshake is complete. Unlike tls_stream_is_open, this does not require a
  * certificate from the peer. */
 bool tls_stream_is_established(const struct tls_stream *stream);
+/* Returns false if the peer has shown a certificate whose authority `context` no longer trusts.
+ * The call is cheap unless the context has been reloaded or replaced since the last one. */
+bool tls_stream_is_still_trusted(struct tls_stream *stream, struct tls_context *context);
 /* For the tls_peer_ functions. Borrowed. */
 const struct ssl_st *tls_stream_session(const struct tls_stream *stream);
 /* The other side's region and node, once open. False when its certificate names no region. */

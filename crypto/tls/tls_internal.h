@@ -9,8 +9,9 @@
 #include <pthread.h>
 
 struct tls_context {
-    pthread_mutex_t lock; /* of `ctx` where tls_reload may put another in its place */
-    SSL_CTX *ctx;         /* owned */
+    pthread_mutex_t lock;    /* of `ctx` where tls_reload may put another in its place */
+    SSL_CTX *ctx;            /* owned */
+    _Atomic uint64_t number; /* changes with `ctx`, and no other context of the process has it */
 };
 
 /* Returns a server's session with the context's current certificate, or NULL without memory. */

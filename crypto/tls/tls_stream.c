@@ -30,7 +30,8 @@ struct tls_stream {
     const uint8_t *in; /* borrowed, see tls_stream_receive */
     size_t in_len;
     struct buf out;
-    uint32_t writes; /* under this key */
+    uint32_t writes;     /* under this key */
+    uint64_t trusted_by; /* the number of the last context whose authorities accepted the peer */
 };
 
 /* --- the BIO: OpenSSL's view of the stream's two buffers --- */
@@ -115,7 +116,13 @@ static struct tls_stream *stream_new(SSL *session) {
 }
 
 struct tls_stream *tls_stream_accept(struct tls_context *context) {
-    return stream_new(tls_accept(context));
+    const uint64_t number = context->number; /* a reload may follow, so this is read first */
+    struct tls_stream *stream = stream_new(tls_accept(context));
+
+    if (stream != NULL) {
+        stream->trusted_by = number;
+    }
+    return stream;
 }
 
 struct tls_stream *tls_stream_connect(struct tls_context *context, const char *region,
@@ -127,6 +134,7 @@ struct tls_stream *tls_stream_connect(struct tls_context *context, const char *r
         return NULL;
     }
     (void)snprintf(host, sizeof(host), "%016" PRIx64 ".%s" TLS_REGION_SUFFIX, node, region);
+    stream->trusted_by = context->number;
     SSL_set_connect_state(stream->ssl);
     SSL_set_hostflags(stream->ssl,
                       X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
@@ -280,6 +288,27 @@ const struct ssl_st *tls_stream_session(const struct tls_stream *stream) {
 bool tls_stream_is_open(const struct tls_stream *stream) {
     return SSL_is_init_finished(stream->ssl) && SSL_get0_peer_certificate(stream->ssl) != NULL &&
            SSL_get_verify_result(stream->ssl) == X509_V_OK;
+}
+
+bool tls_stream_is_still_trusted(struct tls_stream *stream, struct tls_context *context) {
+    if (stream->trusted_by == context->number || SSL_get0_peer_certificate(stream->ssl) == NULL) {
+        return true;
+    }
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+
+    CHECK(pthread_mutex_lock(&context->lock) == 0);
+    if (check != NULL && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context->ctx),
+                                             SSL_get0_peer_certificate(stream->ssl),
+                                             SSL_get_peer_cert_chain(stream->ssl)) == 1) {
+        X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
+        stream->trusted_by = X509_verify_cert(check) == 1 ? context->number : 0;
+    }
+    const bool is_trusted = stream->trusted_by == context->number;
+
+    X509_STORE_CTX_free(check);
+    CHECK(pthread_mutex_unlock(&context->lock) == 0);
+    ERR_clear_error();
+    return is_trusted;
 }
 
 bool tls_stream_peer(const struct tls_stream *stream, struct tls_name *ret) {

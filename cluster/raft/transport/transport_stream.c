@@ -538,11 +538,19 @@ static bool make_room(struct stream *stream) {
     return more > 0 && buf_reserve(in, more) != NULL;
 }
 
+static void close_if_distrusted(struct stream *stream) {
+    if (stream->tls != NULL && tls_stream_is_open(stream->tls) &&
+        !tls_stream_is_still_trusted(stream->tls, stream->transport->tls)) {
+        stream_close(stream, "the authority of the other node's certificate is no longer trusted");
+    }
+}
+
 static void receive(struct stream *stream, const uint8_t *data, size_t len) {
     struct buf *in = &stream->in;
     struct err err;
     enum errc errc = tls_stream_receive(stream->tls, data, len, &err);
 
+    close_if_distrusted(stream);
     if (errc == OK && stream->phase == STREAM_HANDSHAKE && tls_stream_is_open(stream->tls)) {
         on_identified(stream);
     }
@@ -746,7 +754,8 @@ void stream_tick(struct stream *stream) {
         stream_close(stream, "the other machine stopped responding");
         return;
     }
-    if (stream->phase < STREAM_OPEN) {
+    close_if_distrusted(stream);
+    if (stream->phase < STREAM_OPEN || stream_is_closed(stream)) {
         return;
     }
     twins_tick(stream);

@@ -661,7 +661,12 @@ static void test_certificates_are_read_again(void **state) {
     next = raw_connect(&node, NODE_2);
     RIG_UNTIL(raw_is_open(&next));
     raw_close(&next);
-    /* The other deployment's: new streams are of it, the old one goes on. */
+    /* A stream outlives a reload that keeps its authority, and ends with one that drops it. */
+    copy_file(rig_cert[NODE_1], cert);
+    copy_file(rig_key[NODE_1], key);
+    assert_int_equal(transport_reload(node.transport, &options.tls, &err), OK);
+    raw_say(&old, "still here");
+    RIG_UNTIL(node.n_messages == 1);
     assert_int_equal(
         tls_cert_create(rig_ca[1], rig_ca_key[1], REGION, 1, other_cert, other_key, &err), OK);
     copy_file(rig_ca[1], ca);
@@ -672,8 +677,7 @@ static void test_certificates_are_read_again(void **state) {
     RIG_UNTIL(raw_has_ended(&next));
     assert_false(raw_is_open(&next));
     raw_close(&next);
-    raw_say(&old, "still here");
-    RIG_UNTIL(node.n_messages == 1);
+    RIG_UNTIL(raw_has_ended(&old));
     next = raw_connect(&node, STRANGER);
     RIG_UNTIL(raw_is_open(&next));
     raw_say_hello(&next, &hello);
