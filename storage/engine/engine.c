@@ -143,6 +143,9 @@ static enum errc engine_open_database(struct engine *engine, const char *path, u
     for (size_t i = 0; i < FAMILY_COUNT; i++) {
         rocksdb_options_destroy(options[i]);
     }
+    if (code == OK && engine->use != ENGINE_READ && engine->env == NULL) {
+        engine_options_sweep(path);
+    }
     return code;
 }
 

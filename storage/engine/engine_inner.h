@@ -77,6 +77,8 @@ MUSTCHECK enum errc engine_open_live(const struct engine_options *options, struc
 /* The options of one family (the default family's carry the database's). Returns owned. `cache` is
  * shared by all. */
 rocksdb_options_t *engine_family_options(enum family family, rocksdb_cache_t *cache);
+/* Removes what failed attempts to write the OPTIONS file have left in an open database's folder. */
+void engine_options_sweep(const char *path);
 /* Adapts the first family's options to a disk with little free space. Takes them, and returns
  * owned. */
 rocksdb_options_t *engine_options_fit(rocksdb_options_t *options, uint64_t free_bytes,

@@ -4,6 +4,13 @@
 #include "base/check.h"
 #include "base/open_files.h"
 
+#include <dirent.h>
+#include <dlfcn.h>
+#include <fnmatch.h>
+#include <pthread.h>
+#include <string.h>
+#include <unistd.h>
+
 enum {
     KIB = 1024,
     MIB = 1024 * KIB,
@@ -19,24 +26,61 @@ enum {
 
     /* RocksDB's own log, in the database's folder. Debian's RocksDB 7.8 aborts at the first line
        after one that it could not write (facebook/rocksdb#11314), so the level is above all levels.
-       Only a short summary is written, when the database opens. Errors reach us as results. */
+       Only a short summary is written, when the database opens. Errors reach us as results.
+       From version 9 on, a logger that writes nothing takes the file's place. */
+    INFO_LOG_HEADER = 5,
     INFO_LOG_SILENT = 6,
     INFO_LOG = 1 * MIB,
     INFO_LOGS_KEPT = 4,
 };
 
-/* RocksDB fails to write its OPTIONS file, because it has no name for our log level
- * INFO_LOG_SILENT. From version 8 on, that failure keeps the database from opening. Nothing reads
- * the file, so we tell RocksDB to ignore the failure. */
-static void do_without_options_file(rocksdb_options_t *options) {
-    char *error = NULL;
+static void drop_line(void *arg, unsigned level, char *line, size_t len) {
+}
 
-    rocksdb_get_options_from_string(options, "fail_if_options_file_error=false", options, &error);
-    CHECK(error == NULL);
+static rocksdb_logger_t *silent_logger; /* NULL if RocksDB is too old to make one */
+
+/* The library at run time may be newer than the header, so the function is looked up by name. */
+static void make_silent_logger(void) {
+    rocksdb_logger_t *(*create)(int, void (*)(void *, unsigned, char *, size_t), void *);
+    void *found = dlsym(RTLD_DEFAULT, "rocksdb_logger_create_callback_logger");
+
+    memcpy(&create, &found, sizeof(create));
+    silent_logger = found != NULL ? create(INFO_LOG_HEADER, drop_line, NULL) : NULL;
+}
+
+static void set_info_log(rocksdb_options_t *options) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    char *unknown = NULL;
+
+    CHECK(pthread_once(&once, make_silent_logger) == 0);
+    /* Nothing reads the OPTIONS file, so a failure to write it is ignored where RocksDB allows
+     * that. It always fails with INFO_LOG_SILENT, for which RocksDB has no name. */
+    rocksdb_get_options_from_string(options, "fail_if_options_file_error=false", options, &unknown);
+    rocksdb_free(unknown);
+    rocksdb_options_set_info_log_level(options,
+                                       silent_logger != NULL ? INFO_LOG_HEADER : INFO_LOG_SILENT);
+    if (silent_logger != NULL) {
+        rocksdb_options_set_info_log(options, silent_logger);
+    }
+    rocksdb_options_set_max_log_file_size(options, INFO_LOG);
+    rocksdb_options_set_keep_log_file_num(options, INFO_LOGS_KEPT);
+}
+
+void engine_options_sweep(const char *path) {
+    DIR *folder = opendir(path);
+
+    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
+        if (fnmatch("OPTIONS-*.dbtmp", entry->d_name, 0) == 0) {
+            (void)unlinkat(dirfd(folder), entry->d_name, 0);
+        }
+    }
+    if (folder != NULL) {
+        (void)closedir(folder);
+    }
 }
 
 static void set_database(rocksdb_options_t *options) {
-    do_without_options_file(options);
+    set_info_log(options);
     rocksdb_options_set_create_if_missing(options, 1);
     rocksdb_options_set_create_missing_column_families(options, 1);
     rocksdb_options_set_paranoid_checks(options, 1);
@@ -49,9 +93,6 @@ static void set_database(rocksdb_options_t *options) {
      * stops all writes of the node. */
     rocksdb_options_set_bytes_per_sync(options, 1 * MIB); /* no bursts of dirty pages */
     rocksdb_options_set_max_manifest_file_size(options, MANIFEST);
-    rocksdb_options_set_info_log_level(options, INFO_LOG_SILENT);
-    rocksdb_options_set_max_log_file_size(options, INFO_LOG);
-    rocksdb_options_set_keep_log_file_num(options, INFO_LOGS_KEPT);
     rocksdb_options_set_stats_dump_period_sec(options, 0);
     rocksdb_options_set_stats_persist_period_sec(options, 0);
 }
