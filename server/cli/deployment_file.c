@@ -42,7 +42,7 @@ enum errc deployment_file_read(const char *path, json_t **ret, struct err *err) 
     if (text.len == 0 || !is_yaml(path, (const char *)text.data)) {
         return identity_text_parse(path, text.data, text.len, ret, err);
     }
-    if (yaml_json_typed((const char *)text.data, text.len, &json, &why) != OK) {
+    if (yaml_json_settings((const char *)text.data, text.len, &json, &why) != OK) {
         return err_set(err, ERR_INVALID_PARAMETER, "%s: %.900s",
                        strcmp(path, "-") == 0 ? "standard input" : path, why.message);
     }
@@ -215,6 +215,64 @@ static enum errc plan_group(json_t *plan, const char *name, const json_t *presen
     return OK;
 }
 
+static bool is_known(const json_t *listed, const json_t *region, bool is_witness) {
+    const json_t *row;
+    size_t i;
+
+    json_array_foreach(member_get(listed, "regions"), i, row) {
+        if (json_equal(member_get(row, "name"), region) != 0 && !member_bool(row, "removed")) {
+            return member_bool(row, "witness") == is_witness;
+        }
+    }
+    return !is_witness && json_equal(member_get(listed, "region"), region) != 0;
+}
+
+/* Finds the mistakes that only a later step of the plan would meet. */
+static enum errc check_result(struct cli *cli, const char *name, const json_t *present,
+                              json_t *wanted, struct err *err) {
+    AUTO(json_text_release) json_t *result = members_copy(present);
+    AUTO(json_text_release) json_t *listed = NULL;
+    static const char *const lists[] = {"regions", "witnesses"};
+    size_t n_members = 0, i;
+    json_t *region;
+
+    CHECK(json_object_update(result, wanted) == 0);
+    if (server_retry(&cli->server, "ListRegions", NULL, &listed, err) != OK) {
+        return err->code;
+    }
+    for (size_t k = 0; k < ARRAY_LEN(lists); k++) {
+        json_array_foreach(member_get(result, lists[k]), i, region) {
+            n_members++;
+            if (!is_known(listed, region, k == 1) &&
+                !texts_have(member_get(present, lists[k]), json_string_value(region))) {
+                return err_set(err, ERR_INVALID_PARAMETER,
+                               GROUPS ".%s.%s: `redoubt region list` has no %s %.64s.", name,
+                               lists[k], k == 1 ? "witness" : "full region",
+                               json_string_value(region));
+            }
+        }
+    }
+    json_array_foreach(member_get(wanted, "prefer"), i, region) {
+        if (!texts_have(member_get(result, "regions"), json_string_value(region))) {
+            return err_set(err, ERR_INVALID_PARAMETER,
+                           GROUPS ".%s.prefer: %.64s is not one of the group's regions.", name,
+                           json_string_value(region));
+        }
+    }
+    if ((member_bool(wanted, "automatic") || member_is(wanted, "reads", "linearizable")) &&
+        (member_get(result, "acks") == NULL || member_is(result, "acks", "1"))) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       GROUPS ".%s: Automatic failover and linearizable reads need acks: majority.",
+                       name);
+    }
+    return member_bool(wanted, "automatic") && n_members < 3
+               ? err_set(err, ERR_INVALID_PARAMETER,
+                         GROUPS ".%s: Automatic failover needs three members, of which one may be "
+                                "a witness.",
+                         name)
+               : OK;
+}
+
 static json_t *change_of(json_t *step) {
     const char *verb = json_string_value(json_array_get(step, 1));
 
@@ -246,10 +304,16 @@ enum errc deployment_apply_groups(struct cli *cli, const json_t *sections, bool 
         if (code == OK && !json_is_null(value)) {
             code = plan_group(plan, name, json_object_get(groups, name), value, err);
         }
+        if (code == OK && !json_is_null(value) && is_dry) {
+            code = check_result(cli, name, json_object_get(groups, name), value, err);
+        }
     }
     for (size_t i = 0; code == OK && i < json_array_size(plan); i++) {
         json_t *step = json_array_get(plan, i);
 
+        if (is_dry && group_plan_check_step(cli, step, err) != OK) {
+            return err->code;
+        }
         if (!is_dry && group_plan_run(cli, step, false) != 0) {
             return err_set(err, ERR_INVALID_REQUEST, "the failover group %s could not be changed",
                            json_string_value(json_array_get(step, 2)));

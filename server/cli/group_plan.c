@@ -31,7 +31,7 @@ static const struct {
     {"map_keys", "keys", JSON_ARRAY},
     {"map_functions", "functions", JSON_ARRAY},
 };
-static const char *const states[] = {"primary", "owns_keys", "kept_names"};
+static const char *const states[] = {"primary", "owns_keys", "kept_names", "keeps_names"};
 static const char *const mappings[][2] = {{"map_keys", "--map-key"},
                                           {"map_functions", "--map-function"}};
 
@@ -399,6 +399,45 @@ static const struct command *command_of(const json_t *step) {
     return command;
 }
 
+/* Returns an owned copy of the step, with the option that names the server of `cli`. */
+static json_t *with_server(const struct cli *cli, const json_t *step) {
+    const bool is_local = cli->server.endpoint == NULL;
+    json_t *words = json_deep_copy(step);
+
+    add_option(words, is_local ? "--config" : "--endpoint",
+               is_local ? cli->server.config->path : cli->server.endpoint);
+    return words;
+}
+
+/* Returns an owned array of the words after the command's name. It borrows from `words`. */
+static char **arguments_of(const struct command *command, const json_t *words, int *ret_n) {
+    const size_t skipped = strchr(command->words, ' ') != NULL ? 2 : 1;
+    const size_t n = json_array_size(words) - skipped;
+    char **argv = calloc(n + 1, sizeof(*argv));
+
+    CHECK(argv != NULL);
+    for (size_t i = 0; i < n; i++) {
+        argv[i] = (char *)(uintptr_t)text_at(words, skipped + i);
+    }
+    *ret_n = (int)n;
+    return argv;
+}
+
+enum errc group_plan_check_step(const struct cli *cli, const json_t *step, struct err *err) {
+    AUTO(json_text_release) json_t *words = with_server(cli, step);
+    struct cli trial = {.command = command_of(step), .out = stdout};
+    struct err why;
+    int n;
+    char **argv = arguments_of(trial.command, words, &n);
+    const enum errc code = args_parse(&trial, n, argv, &why);
+
+    args_fini(&trial);
+    free(argv);
+    return code == OK ? OK
+                      : err_set(err, ERR_INVALID_PARAMETER, "failover_groups.%.64s: %.900s",
+                                text_at(step, 2), why.message);
+}
+
 static bool is_listed_in(struct cli *cli, const char *region, const char *name) {
     AUTO(json_text_release) json_t *request = MEMBERS("region", region);
     AUTO(json_text_release) json_t *list = NULL;
@@ -439,27 +478,19 @@ static void await_deletion(struct cli *cli, const char *name) {
 
 int group_plan_run(struct cli *cli, const json_t *step, bool is_dry) {
     const struct command *command = command_of(step);
-    const bool is_local = cli->server.endpoint == NULL;
-    AUTO(json_text_release) json_t *words = json_deep_copy(step);
-    const size_t skipped = strchr(command->words, ' ') != NULL ? 2 : 1;
+    AUTO(json_text_release) json_t *words = with_server(cli, step);
+    int n;
 
-    add_option(words, is_local ? "--config" : "--endpoint",
-               is_local ? cli->server.config->path : cli->server.endpoint);
     if (is_dry) {
         group_plan_add_word(words, "--dry-run");
     }
-    const size_t n = json_array_size(words) - skipped;
-    char **argv = calloc(n + 1, sizeof(*argv));
+    char **argv = arguments_of(command, words, &n);
 
-    CHECK(argv != NULL);
     (void)fflush(stdout);
-    for (size_t i = 0; i < n; i++) {
-        argv[i] = (char *)(uintptr_t)text_at(words, skipped + i);
-    }
     const int saved = cli->is_json ? dup(STDOUT_FILENO) : -1;
 
     CHECK(saved < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) >= 0);
-    const int status = command_execute(command, (int)n, argv);
+    const int status = command_execute(command, n, argv);
 
     (void)fflush(stdout);
     CHECK(saved < 0 || (dup2(saved, STDOUT_FILENO) >= 0 && close(saved) == 0));

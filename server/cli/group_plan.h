@@ -31,6 +31,9 @@ void texts_add_missing(json_t *texts, const json_t *others);
 
 /* Prints a step as a command line, with an indentation. */
 void group_plan_print(FILE *out, const json_t *step);
+/* Checks a step's arguments as its command would, without calling a server. */
+MUSTCHECK enum errc group_plan_check_step(const struct cli *cli, const json_t *step,
+                                          struct err *err);
 /* Runs a step against the server of `cli`, and returns its exit status. With --json, the step
  * prints to standard error. */
 int group_plan_run(struct cli *cli, const json_t *step, bool is_dry);

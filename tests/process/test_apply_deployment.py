@@ -101,15 +101,36 @@ def test_a_profile_loses_what_the_file_removes(cluster):
     ("settings: {backup.targt: /b}", "Did you mean backup.target?"), ("settings: {a: {b: {c: d}}}", "a.b: This must be given once"),
     ("region_settings: {dc1: {}}", "the name of a region"), ("failover_groups: {g: {region: []}}", 'Unknown member "region"'),
     ("failover_groups: {g: {regions: us-east-1}}", "a list of strings"), ("failover_groups: {g: {}}", 'needs two "regions"'),
-    ("settings: {a: 1\nb", "standard input: "), ("settings: {}\nsettings: {}", "given twice")])
+    ("settings: {a: 1\nb", "standard input: "), ("settings: {}\nsettings: {}", "given twice"),
+    ("failover_groups:\n  apps:\n    prefix:", "line 6: a value is missing"), ("failover_groups:\n  apps:", "line 5: a value is missing"),
+    ("failover_groups: {g: {prefix: ~}}", "g.prefix: This must be a string"), ("---\nsettings: {}", "line 5: a second document"),
+    *((f"failover_groups: {{g: {{prefix: g/, regions: [{EAST}, {WEST}], {more}}}}}", message) for more, message in (
+        ("acks: majorty", "majorty"), ("reads: fresh", "fresh"), ("automatic: true", "need acks: majority"), ("witnesses: [eu-north-1]", "no witness"),
+        ("acks: majority, automatic: true", "three members"), (f"prefer: [{EUROPE}]", "not one of the group's regions"))),
+    (f"failover_groups: {{g: {{prefix: g/, regions: [{EAST}, us-wset-2]}}}}", "no full region us-wset-2")])
 def test_a_mistake_is_named_before_anything_changes(cluster, section, message):
-    assert message in apply(cluster, f"accounts:\n  {ACCOUNT}:\n    users: {{never: {{}}}}\n{section}\n", status=1)
+    for options in (["--dry-run"], []):
+        assert message in apply(cluster, f"accounts:\n  {ACCOUNT}:\n    users: {{never: {{}}}}\n{section}\n", *options, status=1)
     assert "never" not in groups.run(cluster, EAST, "user", "list").stdout
 
 
 @pytest.mark.parametrize("entry", [{"certificates": 5}, {"tags": []}, {"tags": {"a": 1}}, {"name": 7}, {"enabled": "yes"}, {"nonsense": 1}, [], {}])
 def test_a_malformed_trust_anchor_is_refused_with_its_place(cluster, entry):
     assert "roles_anywhere.trust_anchors.bad" in apply(cluster, anywhere(trust_anchors={"bad": entry}), status=1)
+
+
+@pytest.mark.parametrize("typed, stored", [("~", None), ("Null", None), ("NULL", None), ("null", None), ('"~"', "~"), ("1.10", "1.10"), ("1e3", "1e3"),
+                                           ("007", "007"), ("12345678901234567890", "12345678901234567890"), ("True", "true"), ("no", "no")])
+def test_a_value_means_what_yaml_says(cluster, typed, stored):
+    for value in ("before", typed):
+        apply(cluster, f"---\nsettings:\n  identity.provider_hosts: {value}\n---\n# the end\n")
+    assert export(cluster)["settings"].get("identity.provider_hosts") == stored
+
+
+def test_a_group_takes_every_spelling_of_a_boolean(cluster):
+    apply(cluster, f"failover_groups:\n  spelt: {{prefix: spelt/, regions: [{EAST}, {WEST}, {EUROPE}], acks: majority, automatic: True}}\n")
+    assert export(cluster)["failover_groups"]["spelt"]["automatic"] is True
+    assert "the file has no entries" in apply(cluster, "# nothing yet\n", status=1)
 
 
 def test_user_create_can_be_repeated(cluster):

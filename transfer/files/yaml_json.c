@@ -14,7 +14,9 @@
 #define BINARY_TAG "tag:yaml.org,2002:binary"
 #define MERGE_TAG  "tag:yaml.org,2002:merge"
 
-enum { DIRECTIVES_MAX = 100, DIRECTIVE_BYTES_MAX = 1024 };
+enum { DIRECTIVES_MAX = 100, DIRECTIVE_BYTES_MAX = 1024, INTEGER_DIGITS_MAX = 18 };
+
+enum typing { AS_TEXT, AS_JSON, AS_SETTINGS }; /* in the order of the functions in the header */
 
 /* These definitions override libyaml's own allocator functions, so that its memory is wiped. */
 void *yaml_malloc(size_t size);
@@ -38,17 +40,18 @@ yaml_char_t *yaml_strdup(const yaml_char_t *text) {
     return text != NULL ? (yaml_char_t *)wipe_strdup((const char *)text) : NULL;
 }
 
-static bool is_null(const yaml_event_t *event) {
-    static const char *const words[] = {"", "~", "null", "Null", "NULL"};
-
-    for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+/* Returns true if the scalar has neither quotes nor a tag, and is one of the `words`. */
+static bool is_one_of(const yaml_event_t *event, const char *const *words) {
+    for (; *words != NULL; words++) {
         if (event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && event->data.scalar.tag == NULL &&
-            strcmp((const char *)event->data.scalar.value, words[i]) == 0) {
+            strcmp((const char *)event->data.scalar.value, *words) == 0) {
             return true;
         }
     }
     return false;
 }
+
+#define IS_ONE_OF(event, ...) is_one_of(event, (const char *const[]){__VA_ARGS__, NULL})
 
 /* Returns true if a scalar with this tag is kept as a string. */
 static bool is_plain_tag(const char *tag) {
@@ -71,6 +74,26 @@ static bool is_json_literal(const yaml_event_t *event) {
            raw_json_check(event->data.scalar.value, event->data.scalar.length, &value, NULL) == OK;
 }
 
+/* Returns the JSON for a value that is not to become a string, or NULL. */
+static const char *literal_of(const yaml_event_t *event, enum typing typing) {
+    const char *text = (const char *)event->data.scalar.value;
+    const char *digits = text + (text[0] == '-' && text[1] != '0' ? 1 : 0);
+    const size_t n_digits = strspn(digits, "0123456789");
+
+    if (typing == AS_JSON) {
+        return is_json_literal(event) ? text : NULL;
+    }
+    if (IS_ONE_OF(event, "", "~", "null", "Null", "NULL")) {
+        return "null";
+    }
+    return typing == AS_TEXT                             ? NULL
+           : IS_ONE_OF(event, "true", "True", "TRUE")    ? "true"
+           : IS_ONE_OF(event, "false", "False", "FALSE") ? "false"
+           : digits[n_digits] == '\0' && n_digits <= INTEGER_DIGITS_MAX && is_json_literal(event)
+               ? text
+               : NULL;
+}
+
 static void format_binary(const struct secret *text, bool is_typed, struct buf *json) {
     struct secret bytes;
 
@@ -88,7 +111,8 @@ static void format_binary(const struct secret *text, bool is_typed, struct buf *
 }
 
 static void write_scalar(struct yaml_writer *writer, size_t line, const yaml_event_t *event,
-                         bool is_typed, struct buf *json) {
+                         enum typing typing, struct buf *json) {
+    const char *literal = yaml_writer_expects_key(writer) ? NULL : literal_of(event, typing);
     const struct secret text = {.data = event->data.scalar.value, .len = event->data.scalar.length};
     const char *tag = (const char *)event->data.scalar.tag;
     const bool is_merge_key = strcmp((const char *)text.data, "<<") == 0 &&
@@ -96,15 +120,14 @@ static void write_scalar(struct yaml_writer *writer, size_t line, const yaml_eve
                                            : event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE);
 
     buf_reset(json);
-    if (is_typed && !yaml_writer_expects_key(writer) && is_json_literal(event)) {
-        buf_append(json, text.data, text.len);
-    } else if (tag != NULL ? strcmp(tag, YAML_NULL_TAG) == 0
-                           : !is_typed && !yaml_writer_expects_key(writer) && is_null(event)) {
+    if (literal != NULL) {
+        buf_append_str(json, literal);
+    } else if (tag != NULL && strcmp(tag, YAML_NULL_TAG) == 0) {
         buf_append_str(json, "null");
     } else if (is_plain_tag(tag)) {
         json_text_string(json, text.data, text.len);
     } else if (strcmp(tag, BINARY_TAG) == 0) {
-        format_binary(&text, is_typed, json);
+        format_binary(&text, typing != AS_TEXT, json);
     } else {
         buf_append_str(json, "{\"" YAML_JSON_UNKNOWN "\":null}");
     }
@@ -114,7 +137,7 @@ static void write_scalar(struct yaml_writer *writer, size_t line, const yaml_eve
     }
 }
 
-static void write_event(struct yaml_writer *writer, const yaml_event_t *event, bool is_typed,
+static void write_event(struct yaml_writer *writer, const yaml_event_t *event, enum typing typing,
                         struct buf *json) {
     const size_t line = event->start_mark.line + 1;
 
@@ -130,7 +153,7 @@ static void write_event(struct yaml_writer *writer, const yaml_event_t *event, b
         yaml_writer_close(writer);
         break;
     case YAML_SCALAR_EVENT:
-        write_scalar(writer, line, event, is_typed, json);
+        write_scalar(writer, line, event, typing, json);
         break;
     case YAML_ALIAS_EVENT:
         yaml_writer_alias(writer, line, (const char *)event->data.alias.anchor);
@@ -202,8 +225,26 @@ static const char *describe_problem(const yaml_parser_t *parser) {
                  "put a value that begins with @, ` or % in quotes";
 }
 
+/* A typed text has one document. Returns why the event cannot be part of it, or NULL. Sets
+ * *ret_is_skipped for an empty document, which a `---` at the end of a file makes. */
+static const char *judge_typed(const yaml_event_t *event, yaml_event_type_t previous,
+                               enum typing typing, unsigned *n_documents, bool *ret_is_skipped) {
+    const bool is_empty = event->type == YAML_SCALAR_EVENT && IS_ONE_OF(event, "");
+
+    *ret_is_skipped = is_empty && previous == YAML_DOCUMENT_START_EVENT;
+    if (!*ret_is_skipped && previous == YAML_DOCUMENT_START_EVENT && ++*n_documents > 1) {
+        return "a second document begins here, but the file may have only one";
+    }
+    return typing == AS_SETTINGS && is_empty && !*ret_is_skipped
+               ? "a value is missing. Write null to delete an entry, \"\" for an empty text, or {} "
+                 "for an empty object"
+               : NULL;
+}
+
 static enum errc convert(yaml_parser_t *parser, struct yaml_writer *writer, const char *text,
-                         size_t len, bool is_typed, struct err *err) {
+                         size_t len, enum typing typing, struct err *err) {
+    yaml_event_type_t previous = YAML_NO_EVENT;
+    unsigned n_documents = 0;
     struct buf json;
     enum errc code = OK;
     bool is_last = false;
@@ -218,21 +259,32 @@ static enum errc convert(yaml_parser_t *parser, struct yaml_writer *writer, cons
                     : fail(text, line_of_problem(parser, text, len), describe_problem(parser), err);
             break;
         }
-        write_event(writer, &event, is_typed, &json);
+        bool is_skipped = false;
+        const char *fault = typing != AS_TEXT
+                                ? judge_typed(&event, previous, typing, &n_documents, &is_skipped)
+                                : NULL;
+
+        if (fault == NULL && !is_skipped) {
+            write_event(writer, &event, typing, &json);
+            fault = yaml_writer_fault(writer);
+        }
         if (json.failed || yaml_writer_has_failed(writer)) {
             code = err_default(err, ERR_NO_MEMORY);
-        } else if (yaml_writer_fault(writer) != NULL) {
-            code = fail(text, event.start_mark.line + 1, yaml_writer_fault(writer), err);
+        } else if (fault != NULL) {
+            code = fail(text, event.start_mark.line + 1, fault, err);
         }
+        previous = event.type;
         is_last = event.type == YAML_STREAM_END_EVENT;
         yaml_event_delete(&event);
     }
     buf_fini(&json);
-    return code;
+    return code == OK && typing == AS_SETTINGS && n_documents == 0
+               ? err_set(err, ERR_MALFORMED, "line 1: the file has no entries")
+               : code;
 }
 
 static enum errc convert_text(const char *text, size_t len, const char *const *lenient,
-                              bool is_typed, struct buf *out, struct err *err) {
+                              enum typing typing, struct buf *out, struct err *err) {
     struct yaml_writer *writer;
     yaml_parser_t parser;
     enum errc code = check_directives(text, err);
@@ -247,7 +299,7 @@ static enum errc convert_text(const char *text, size_t len, const char *const *l
     yaml_parser_set_input_string(&parser, (const yaml_char_t *)text, len);
     writer = yaml_writer_new(out, lenient);
     if (writer != NULL) {
-        code = convert(&parser, writer, text, len, is_typed, err);
+        code = convert(&parser, writer, text, len, typing, err);
         yaml_writer_free(writer);
     } else {
         code = err_default(err, ERR_NO_MEMORY);
@@ -258,11 +310,13 @@ static enum errc convert_text(const char *text, size_t len, const char *const *l
 
 enum errc yaml_json(const char *text, size_t len, const char *const *lenient, struct buf *out,
                     struct err *err) {
-    return convert_text(text, len, lenient, false, out, err);
+    return convert_text(text, len, lenient, AS_TEXT, out, err);
 }
 
 enum errc yaml_json_typed(const char *text, size_t len, struct buf *out, struct err *err) {
-    static const char *const none[] = {NULL};
+    return convert_text(text, len, (const char *const[]){NULL}, AS_JSON, out, err);
+}
 
-    return convert_text(text, len, none, true, out, err);
+enum errc yaml_json_settings(const char *text, size_t len, struct buf *out, struct err *err) {
+    return convert_text(text, len, (const char *const[]){NULL}, AS_SETTINGS, out, err);
 }

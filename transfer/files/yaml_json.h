@@ -26,7 +26,12 @@ MUSTCHECK enum errc yaml_json(const char *text, size_t len, const char *const *l
 /* Works like yaml_json, but keeps the types that JSON can express without a change of spelling.
  * An unquoted scalar that is a JSON number, true, false or null is written as it is. Other scalars,
  * such as `007`, `no`, `~` and an empty one, become strings. A !!binary scalar always becomes an
- * object. */
+ * object. The text may have one document, besides empty ones. */
 MUSTCHECK enum errc yaml_json_typed(const char *text, size_t len, struct buf *out, struct err *err);
+/* Works like yaml_json_typed, for a file in which null deletes. Null, true and false have all the
+ * spellings of YAML 1.2, and a number other than a decimal integer becomes a string with its
+ * spelling. A missing value is an error, because it is more often a slip than a wish to delete. */
+MUSTCHECK enum errc yaml_json_settings(const char *text, size_t len, struct buf *out,
+                                       struct err *err);
 
 #endif
