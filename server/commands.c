@@ -223,6 +223,7 @@ static const struct {
     {"", "show", "secret show"},
     {"", "history", "secret history"},
     {"", "delete", "secret delete"},
+    {"", "secrets", "secret"},
     {"", "drill", "failover-group test"},
     {"secret", "rotate", "rotation run"},
     {"secret", "create", "secret put"},
@@ -259,10 +260,29 @@ static const char *suggest(const struct command_family *family, const char *word
     return best;
 }
 
-static int refuse_typo(const struct command_family *family, const char *word) {
-    const char *first = family != NULL ? family->word : "", *space = family != NULL ? " " : "";
-    const char *best = suggest(family, word);
+/* Returns the command whose second word is `verb` and whose first resembles `word`, or NULL. */
+static const char *suggest_with_verb(const char *word, char *verb) {
+    struct suggestion suggestion = {.word = word};
+    const char *best = NULL;
 
+    for (const struct command_family *at = NULL; (at = family_next(at)) != NULL;) {
+        const struct command *command =
+            find_command((char *[]){(char *)(uintptr_t)at->word, verb, NULL});
+
+        if (command != NULL && command->summary != NULL && command_verb(command) != NULL &&
+            suggestion_consider(&suggestion, at->word)) {
+            best = command->words;
+        }
+    }
+    return best;
+}
+
+/* `next` is the argument after the unknown `word`, or NULL. */
+static int refuse_typo(const struct command_family *family, const char *word, char *next) {
+    const char *first = family != NULL ? family->word : "", *space = family != NULL ? " " : "";
+    const char *best = family == NULL ? suggest_with_verb(word, next) : NULL;
+
+    best = best != NULL ? best : suggest(family, word);
     print(stderr, "redoubt: there is no command '%s%s%s'. ", first, space, word);
     if (best != NULL) {
         print(stderr, "Did you mean `redoubt %s`?\n", best);
@@ -292,7 +312,7 @@ static int explain(char **words, bool wants_help) {
     const char *unknown = words[family != NULL ? 1 : 0];
 
     if (unknown != NULL && !(unknown[0] == '-' && wants_help)) {
-        return refuse_typo(family, unknown);
+        return refuse_typo(family, unknown, words[family != NULL ? 2 : 1]);
     }
     if (family != NULL) {
         print_family(wants_help ? stdout : stderr, family);

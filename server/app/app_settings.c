@@ -2,6 +2,7 @@
 
 #include "crypto/tls/tls_verify.h"
 #include "model/secret_id.h"
+#include "net/aws/credential_chain.h"
 #include "net/aws/machine_folder.h"
 #include "server/command/args.h"
 #include "server/command/node_url.h"
@@ -65,12 +66,26 @@ static enum errc use_node(const struct app_options *options, const char *path,
     return add_from(settings, path, access.url, err);
 }
 
-/* A caller who has named an identity never gets the node's root key instead. */
+/* A profile that cannot be used counts too, because its owner meant to be somebody. */
+static bool has_aws_identity(void) {
+    struct credential_chain chain = {.command = NULL};
+    struct err ignored;
+    const enum errc code =
+        credential_chain_find(&(struct aws_profile_choice){.name = NULL}, false, &chain, &ignored);
+
+    credential_chain_fini(&chain);
+    return code != ERR_MISSING_AUTHENTICATION;
+}
+
+static bool is_on_node(const struct app_options *options) {
+    return options->may_use_node && default_config() != NULL && access(default_config(), R_OK) == 0;
+}
+
+/* A caller who has named an identity, in any of AWS's ways, never gets the node's root key. */
 static bool falls_back_to_node(const struct app_options *options) {
-    return options->may_use_node && options->profile == NULL &&
-           aws_variable("AWS_PROFILE") == NULL && aws_variable("AWS_ACCESS_KEY_ID") == NULL &&
-           !machine_is_enrolled(machine_folder(NULL)) && default_config() != NULL &&
-           access(default_config(), R_OK) == 0;
+    return is_on_node(options) && options->profile == NULL && aws_variable("AWS_PROFILE") == NULL &&
+           aws_variable("AWS_ACCESS_KEY_ID") == NULL &&
+           !machine_is_enrolled(machine_folder(NULL)) && !has_aws_identity();
 }
 
 /* Uses the enrolled machine's endpoints if no others are set. The machine's authority applies to
@@ -85,6 +100,13 @@ static enum errc add_machine(const struct app_options *options, struct app_setti
     if (enrolment_read(folder, &enrolment, &why) != OK) {
         if (has_endpoints) {
             return OK;
+        }
+        if (!machine_is_enrolled(folder) && is_on_node(options)) {
+            return err_set(err, ERR_INVALID_PARAMETER,
+                           "no server is set, and AWS's settings name an identity. To act as that "
+                           "identity, use --endpoint URL. To act as root on this node, use "
+                           "--config %s",
+                           default_config());
         }
         return machine_is_enrolled(folder)
                    ? err_set(err, ERR_INVALID_PARAMETER, "%s", why.message)

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
+#include <termios.h>
 #include <unistd.h>
 
 enum {
@@ -44,6 +45,8 @@ struct supervisor {
     struct run_source *source;
     int signal_fd, source_fd;
     bool has_terminal;
+    bool has_modes;
+    struct termios modes; /* the terminal's, from before the first start */
 
     pid_t pid;  /* 0 after the program has ended */
     int status; /* its wait status */
@@ -86,6 +89,41 @@ static void suffer(int number) {
     (void)pthread_sigmask(SIG_UNBLOCK, &one, NULL);
     (void)pthread_sigmask(SIG_BLOCK, &one, NULL);
 }
+
+/* --- the terminal --- */
+
+static int open_terminal(void) {
+    return open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+}
+
+static void note_terminal(struct supervisor *self) {
+    const int fd = open_terminal();
+
+    self->has_terminal = fd >= 0 || tcgetpgrp(STDIN_FILENO) >= 0;
+    if (fd >= 0) {
+        self->has_modes = tcgetpgrp(fd) == getpgrp() && tcgetattr(fd, &self->modes) == 0;
+        (void)close(fd);
+    }
+}
+
+/* A shell takes the terminal for a group of its own, and changes its modes. If it is killed, it
+ * gives neither back. The terminal is never taken from a group that still has a process. */
+static void recover_terminal(const struct supervisor *self) {
+    const int fd = self->has_terminal ? open_terminal() : -1;
+    const pid_t owner = fd >= 0 ? tcgetpgrp(fd) : -1;
+
+    if (owner > 0 && kill(-owner, 0) != 0 && errno == ESRCH) {
+        (void)tcsetpgrp(fd, getpgrp());
+    }
+    if (fd >= 0 && self->has_modes && tcgetpgrp(fd) == getpgrp()) {
+        (void)tcsetattr(fd, TCSANOW, &self->modes);
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+}
+
+/* --- starting and ending --- */
 
 /* _exit avoids the libraries' destructors, which must not run beside the watching thread. */
 static _Noreturn void finish(struct supervisor *self, int status) {
@@ -246,6 +284,7 @@ static void continue_restart(struct supervisor *self) {
                            (restart->has_killed && now_ms() >= kill_ms + KILLED_MS))) {
         process_tree_fini(&restart->children);
         restart->is_running = false;
+        recover_terminal(self);
         if (!restart->is_cancelled) {
             start_program(self);
         }
@@ -315,15 +354,6 @@ static void follow_changes(struct supervisor *self) {
 
 /* --- the whole run --- */
 
-static bool has_terminal(void) {
-    const int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return fd >= 0 || tcgetpgrp(STDIN_FILENO) >= 0;
-}
-
 static enum errc catch_signals(struct supervisor *self, struct err *err) {
     sigset_t all;
 
@@ -366,13 +396,10 @@ static bool is_over(const struct supervisor *self) {
 
 void run_supervise(const struct run_plan *plan, const struct run_program *program,
                    const struct app_options *client, const struct run_watch_options *watch) {
-    struct supervisor self = {.plan = plan,
-                              .program = program,
-                              .watch = watch,
-                              .source_fd = -1,
-                              .has_terminal = has_terminal()};
+    struct supervisor self = {.plan = plan, .program = program, .watch = watch, .source_fd = -1};
     struct err err;
 
+    note_terminal(&self);
     if (prepare(&self, client, &err) != OK) {
         fail(&self, RUN_EXIT_FAILED, &err);
     }

@@ -132,7 +132,8 @@ def test_a_rotation_is_turned_on_retried_and_turned_off():
 
 
 @pytest.mark.parametrize("typed, meant", [("rotate app/db", "rotation run"), ("get app/db", "secret get"), ("secret rotate app/db", "rotation run"),
-                                          ("rollback app/db", "secret rollback"), ("drill", "failover-group test")])
+                                          ("rollback app/db", "secret rollback"), ("drill", "failover-group test"),
+                                          ("secrets list", "secret list"), ("secrets get app/db", "secret get"), ("secrets", "secret")])
 def test_a_suggestion_names_the_command_that_was_meant(typed, meant):
     assert f"Did you mean `redoubt {meant}`?" in redoubt(*shlex.split(typed), status=2).stderr
     redoubt(*meant.split(), "--help")

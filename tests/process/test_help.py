@@ -236,7 +236,8 @@ def test_the_help_of_every_command_explains_its_options_and_has_an_example(comma
 
 @pytest.mark.parametrize("typed, message", [
     ("stauts", "there is no command 'stauts'. Did you mean `redoubt status`?"),
-    ("nodes list", "there is no command 'nodes'. Did you mean `redoubt node`?"),
+    ("nodes list", "there is no command 'nodes'. Did you mean `redoubt node list`?"),
+    ("nodes", "there is no command 'nodes'. Did you mean `redoubt node`?"),
     ("node lst", "there is no command 'node lst'. Did you mean `redoubt node list`?"),
     ("unseal", "there is no command 'unseal'. Did you mean `redoubt key unseal`?"),
     ("help bakup", "there is no command 'bakup'. Did you mean `redoubt backup`?"),

@@ -284,6 +284,32 @@ def test_ctrl_c_and_job_control_on_a_terminal(env, tmp_path):
             os.close(master)
 
 
+def test_a_shell_gets_the_terminal_again_after_a_restart(env, api):
+    name = create(api, "first")
+    master, slave = pty.openpty()
+    shown = bytearray()
+
+    def expect(keys, text):
+        start = len(shown)
+        os.write(master, keys.encode())
+        while text.encode() not in shown[start:]:
+            assert b"Stopped" not in shown and select.select([master], [], [], WAIT_SECONDS)[0], shown
+            shown.extend(os.read(master, 4096))
+
+    with subprocess.Popen(["setsid", "--ctty", "bash", "--norc", "-i"], env={**env, "HISTFILE": os.devnull}, stdin=slave, stdout=slave, stderr=slave):
+        os.close(slave)
+        try:
+            expect(f"PS1='<$PW>' {BINARY} run --watch --stop-timeout 1 --env PW={name} -- bash --norc\n", "<first>")
+            for value in ("second", "third"):
+                api.put_secret_value(SecretId=name, SecretString=value)
+                expect("", f"<{value}>")
+                expect("echo $((6 * 7))\n", "42")
+            expect("exit 5\n", "exit")
+            expect("echo status $?\n", "status 5")
+        finally:
+            os.close(master)
+
+
 @as_root
 def test_another_user_gets_the_secrets_and_not_the_key(env):
     with tempfile.TemporaryDirectory() as folder:

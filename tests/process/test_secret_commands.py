@@ -235,3 +235,21 @@ def test_a_full_disk_is_an_error(env, api):
     with open("/dev/full", "wb") as full:
         done = subprocess.run([BINARY, "secret", "get", "full"], env=env, stdout=full, stderr=subprocess.PIPE, timeout=60)
     assert done.returncode == 1 and b"could not be written" in done.stderr
+
+
+@pytest.mark.parametrize("source", ["credentials", "config", "web identity"])
+def test_an_identity_in_the_settings_of_aws_never_becomes_the_nodes_root(region, api, tmp_path, source):
+    name = f"for-root/{source.replace(' ', '-')}"
+    api.create_secret(Name=name, SecretString="hush")
+    on_node = {**without(os.environ, "AWS_", "REDOUBT_ENDPOINTS"), "HOME": str(tmp_path), "REDOUBT_CONFIG": str(region.config(REGION))}
+
+    def get(*options):
+        return subprocess.run([BINARY, "secret", "get", name, *options], env=on_node, capture_output=True, text=True, timeout=60)
+    assert get().stdout.strip() == "hush"
+    (tmp_path / ".aws").mkdir()
+    (tmp_path / ".aws" / source).write_text("[default]\naws_access_key_id = AKIAABCDEFGHIJKLMNOP\naws_secret_access_key = of-somebody-else\n")
+    if source == "web identity":
+        on_node.update(AWS_WEB_IDENTITY_TOKEN_FILE=str(tmp_path / ".aws" / source), AWS_ROLE_ARN="arn:aws:iam::123456789012:role/web")
+    refused = get()
+    assert (refused.returncode, refused.stdout) == (1, "") and f"use --config {region.config(REGION)}" in refused.stderr
+    assert get("--config", region.config(REGION)).stdout.strip() == "hush"
