@@ -237,13 +237,13 @@ static enum errc check_result(struct cli *cli, const char *name, const json_t *p
     json_t *region;
 
     CHECK(json_object_update(result, wanted) == 0);
-    if (server_retry(&cli->server, "ListRegions", NULL, &listed, err) != OK) {
-        return err->code;
-    }
+    /* A caller who may change groups need not be allowed to list the regions. */
+    const bool knows_regions = server_retry(&cli->server, "ListRegions", NULL, &listed, err) == OK;
+
     for (size_t k = 0; k < ARRAY_LEN(lists); k++) {
         json_array_foreach(member_get(result, lists[k]), i, region) {
             n_members++;
-            if (!is_known(listed, region, k == 1) &&
+            if (knows_regions && !is_known(listed, region, k == 1) &&
                 !texts_have(member_get(present, lists[k]), json_string_value(region))) {
                 return err_set(err, ERR_INVALID_PARAMETER,
                                GROUPS ".%s.%s: `redoubt region list` has no %s %.64s.", name,
