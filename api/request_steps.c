@@ -590,7 +590,7 @@ void request_context_fill(struct request *request, const struct view *view) {
         .administration = {.accounts = service->administrators, .ops = service->admin_ops},
         .now_ms = request->now_ms,
         .is_early =
-            service->clock != NULL && !region_clock_reaches(service->clock, request->now_ms),
+            service->clock != NULL && !region_clock_may_remove(service->clock, request->now_ms),
         .err = &request->err,
         .stale = request->context.stale,
         .probed = request->probe.name.arn,

@@ -12,6 +12,7 @@
 #define NOTICE_STARTED   "AuditTrailStarted"
 #define NOTICE_RECOVERED "AuditSinkRecovered"
 #define NOTICE_LOST_FILE "AuditFileLost"
+#define NOTICE_RETIRED   "AuditSinkRetired"
 #define NOTICE_RENEWED   "CertificateRenewed"
 
 /* Appends an event with its newline. `data` are the members of additionalEventData, our own words

@@ -43,7 +43,8 @@ static void http_free(void *self) {
 
 enum errc http_sink_check(const char *url, struct err *err) {
     if (strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0) {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: must begin with https:// or http://", url);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "[audit] http: must begin with https:// or http://");
     }
     return OK;
 }

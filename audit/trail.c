@@ -354,10 +354,36 @@ static void close_retired(struct retired_sink *retired) {
     }
 }
 
+/* Returns once the entries that wait now have been passed to the sinks, or a write hangs. */
+static void outlast_queue(struct trail *trail) {
+    if (outlast_writer(trail)) {
+        CHECK(pthread_mutex_lock(&trail->lock) == 0);
+        if (!trail->has_writer && trail->first != NULL) {
+            write_waiting(trail);
+        }
+        leave(trail);
+        (void)outlast_writer(trail);
+    }
+}
+
+/* A sink learns that it is given up, so that its silence is not taken for an idle node. */
+static void tell_retirement(struct trail *trail, unsigned slot, bool is_replaced) {
+    char data[DATA_MAX];
+
+    (void)snprintf(data, sizeof(data), "\"sink\":\"%s\",\"reason\":\"%s\"",
+                   slot == METRIC_SINK_HTTP ? "http" : "syslog",
+                   is_replaced ? "replaced" : "removed");
+    tell_notice(trail, NOTICE_RETIRED, data);
+    outlast_queue(trail);
+}
+
 /* Takes `sink`, which may be NULL. The former sink gets a moment to send what it has queued. */
 static void replace_sink(struct trail *trail, unsigned slot, struct sink *sink, const char *place) {
     struct sink *former = trail->sinks[slot], *file = trail->sinks[METRIC_SINK_FILE];
 
+    if (former != NULL) {
+        tell_retirement(trail, slot, sink != NULL);
+    }
     if (sink != NULL && file != NULL) {
         sink_set_alone(file, false);
     }

@@ -1,5 +1,6 @@
 #include "backup/archive.h"
 
+#include "backup/heartbeats.h"
 #include "backup/manifest.h"
 #include "backup/series.h"
 #include "base/crashpoint.h"
@@ -19,6 +20,7 @@ struct archive {
     bool is_anew;    /* the next send must begin a new series */
     char series[NUMBERED_NAME];
     uint64_t sent;
+    uint64_t quiet, quiet_bytes; /* the entries after `sent`, up to `quiet`, are heartbeats */
     /* The newest segment. When the segment grows, all of it is sent again. */
     struct buf segment;
     uint64_t first, last;
@@ -262,6 +264,37 @@ static enum errc send_segment(struct archive *archive, uint64_t applied, struct 
         return code;
     }
     return put_segment(archive, err);
+}
+
+static bool pass_heartbeat(void *arg, uint64_t index, const struct log_entry *entry) {
+    struct archive *archive = arg;
+
+    if (entry->type != CORE_COMMAND || archive->quiet_bytes >= LIMIT_HEARTBEATS_WAITING ||
+        !entry_has_only_heartbeats(entry->data, entry->len)) {
+        return false;
+    }
+    archive->quiet = index;
+    archive->quiet_bytes += entry->len;
+    return true;
+}
+
+bool archive_may_wait(struct archive *archive, uint64_t *ret_through) {
+    uint64_t applied = 0;
+    struct err ignored;
+
+    if (archive->series[0] == '\0' || engine_applied(archive->engine, &applied, &ignored) != OK) {
+        return false;
+    }
+    if (archive->quiet <= archive->sent) {
+        archive->quiet = archive->sent;
+        archive->quiet_bytes = 0;
+    }
+    const bool is_read =
+        archive->quiet >= applied || log_store_read(archive->engine, archive->quiet + 1, applied,
+                                                    pass_heartbeat, archive, &ignored) == OK;
+
+    *ret_through = archive->quiet;
+    return is_read && archive->quiet >= applied;
 }
 
 enum errc archive_send(struct archive *archive, struct err *err) {

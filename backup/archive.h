@@ -21,6 +21,10 @@ void archive_free(struct archive *archive);
  * the errors of repository_put. */
 MUSTCHECK enum errc archive_send(struct archive *archive, struct err *err);
 
+/* Returns true if the target lacks only heartbeats (heartbeats.h), and fewer than
+ * LIMIT_HEARTBEATS_WAITING bytes of them. Sets *ret_through to the last of those entries. */
+bool archive_may_wait(struct archive *archive, uint64_t *ret_through);
+
 /* Returns how long the caller should wait before the next archive_send, so that the newest segment
  * may be rewritten. An earlier call works too, but writes a new segment despite the rate limit. */
 uint64_t archive_wait_ms(const struct archive *archive);

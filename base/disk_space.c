@@ -41,6 +41,12 @@ uint64_t disk_free_bytes(const char *path) {
     return (uint64_t)disk.f_bavail * disk.f_frsize;
 }
 
+uint64_t disk_free_inodes(const char *path) {
+    struct statvfs disk;
+
+    return statvfs(path, &disk) == 0 && disk.f_files > 0 ? (uint64_t)disk.f_favail : UINT64_MAX;
+}
+
 const char *disk_mount_point(const char *path, char out[PATH_MAX]) {
     char parent[PATH_MAX];
     struct stat own, above;

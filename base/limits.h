@@ -412,6 +412,10 @@ enum {
     LIMIT_CLOCK_HOLD_MS = 60 * 60 * 1000,
     LIMIT_CLOCK_APART_MS = 15 * 60 * 1000,
     LIMIT_CLOCK_OFF_MS = 5 * 60 * 1000, /* `status` warns long before signatures are refused */
+    /* A recorded event that lies further in the future was dated by a wrong clock. */
+    LIMIT_FUTURE_MS = 24 * 60 * 60 * 1000,
+    LIMIT_DISK_INODES = 64,       /* with fewer free inodes, a node's disk counts as full */
+    LIMIT_DISK_INODES_LOW = 1000, /* with fewer, `status` warns */
     /* A thread or a sync that makes no progress for this long is stuck. With the second between two
        probes of an idle disk, the node is not ready within five seconds. */
     LIMIT_STUCK_MS = 3000,
@@ -526,6 +530,8 @@ enum {
        time. A single send fills a segment up to the larger size. */
     LIMIT_SEGMENT_SOFT = 256 * 1024,
     LIMIT_SEGMENT = 8 * 1024 * 1024,
+    /* So many bytes of heartbeats wait for the next entry that the backup target needs. */
+    LIMIT_HEARTBEATS_WAITING = 4 * 1024 * 1024,
     /* A restore plays the log since the last backup: with so many pieces of it the next one is due.
        Half a minute, where the region wrote much. */
     LIMIT_BACKUP_SEGMENTS = 2048,

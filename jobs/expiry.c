@@ -8,9 +8,10 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "jobs/clock_guard.h"
 #include "jobs/expiry_events.h"
+#include "jobs/future_dates.h"
 #include "jobs/key_expiry.h"
-#include "jobs/last_time.h"
 #include "jobs/settled_conflicts.h"
 #include "state/commands/secret_ops.h"
 #include "storage/directory.h"
@@ -28,11 +29,6 @@ enum {
      * it checks more often, for up to JOBS_YOUNG_MS after the start. */
     JOBS_YOUNG_MS = 30000,
     JOBS_YOUNG_REST_MS = 250,
-    /* If the region's time has leapt by more than JOBS_LEAP_MS across a restart, an operator has
-     * JOBS_LEAP_WAIT_MS to correct the clocks before anything is removed. */
-    JOBS_LEAP_MS = 24 * 60 * 60 * 1000,
-    JOBS_LEAP_WAIT_MS = 10 * 60 * 1000,
-    JOBS_REMEMBER_MS = 60 * 60 * 1000, /* the interval for saving the region's time */
 };
 
 /* A copy of a row of the due list, which outlives the view. */
@@ -71,11 +67,8 @@ struct jobs {
     struct key_tasks keys;
     uint64_t conflicts_after; /* the id of the last conflict that this round has checked */
     uint64_t next_keys_ms;    /* monotonic; the time of the next scan of the KMS keys */
-    /* The next two times are monotonic, and are 0 until the region's time is known. */
-    uint64_t remove_ms;   /* the job removes nothing before this time */
-    uint64_t remember_ms; /* the job saves the region's time again at this time */
-    int64_t leap_ms;      /* the size of the leap across the restart; 0 without a leap */
-    bool has_told;        /* the leap has been logged */
+    struct clock_guard guard;
+    struct future_dates dates;
 };
 
 /* ---- The table ---- */
@@ -354,13 +347,13 @@ static void submit_purge(struct jobs *jobs, const Redoubt__Overwritten *entry, i
     submit(jobs, proposal_new(COMMAND_OVERWRITTEN_PURGE, &purge.base), task->account);
 }
 
-/* Entries come in the order in which they expire. The conflicts of failover groups come last, and
- * never expire. */
+/* Entries come in the order in which they expire, unless a wrong clock has dated one. The conflicts
+ * of failover groups come last, and never expire. */
 static bool purge_if_expired(void *arg, const Redoubt__Overwritten *entry) {
     const struct expiry *expiry = arg;
 
     if (entry->group != NULL || entry->expires_ms > expiry->now_ms) {
-        return false;
+        return entry->group == NULL && entry->overwritten_ms > expiry->now_ms + LIMIT_FUTURE_MS;
     }
     submit_purge(expiry->jobs, entry, expiry->now_ms);
     return expiry->jobs->batch.n < LIMIT_JOBS_BATCH;
@@ -423,40 +416,12 @@ static void expire_sign_outs(struct jobs *jobs, int64_t now_ms) {
     (void)commit_batch(jobs);
 }
 
-/* Compares the region's first time after the start with the last one before it. */
-static void compare_times(struct jobs *jobs, int64_t now_ms, uint64_t mono_ms) {
-    const int64_t last_ms = last_time_read(jobs->options.data);
-    const bool has_leapt = last_ms != 0 && now_ms - last_ms > JOBS_LEAP_MS;
-
-    jobs->leap_ms = has_leapt ? now_ms - last_ms : 0;
-    jobs->remove_ms = has_leapt ? mono_ms + JOBS_LEAP_WAIT_MS : mono_ms;
-    /* The time is not saved during the wait, so a restart begins the wait again. */
-    jobs->remember_ms = jobs->remove_ms;
-}
-
-/* Returns false during the wait that follows a leap of the region's time. */
+/* Returns false while the region's time has leapt ahead and is doubted. The verdict also holds for
+ * the backups and for the commands that prune versions. */
 static bool may_remove(struct jobs *jobs, int64_t now_ms, bool leads) {
-    const uint64_t mono_ms = world_mono_ms(jobs->host->world);
-
-    if (jobs->options.data == NULL) {
-        return true;
-    }
-    if (jobs->remember_ms == 0) {
-        compare_times(jobs, now_ms, mono_ms);
-    }
-    if (leads && !jobs->has_told && mono_ms < jobs->remove_ms) {
-        LOG_WARN("clock.leap", F_I64("ahead_hours", jobs->leap_ms / (60 * 60 * 1000)),
-                 F_U64("removes_in_s", (jobs->remove_ms - mono_ms) / 1000));
-        jobs->has_told = true;
-    }
-    if (mono_ms >= jobs->remember_ms) {
-        jobs->remember_ms = mono_ms + JOBS_REMEMBER_MS;
-        if (!last_time_write(jobs->options.data, now_ms)) {
-            LOG_WARN("jobs.region_time",
-                     F_STR("error", "cannot write the file 'region-time' in the data folder"));
-        }
-    }
-    return mono_ms >= jobs->remove_ms;
+    clock_guard_update(&jobs->guard, now_ms, world_mono_ms(jobs->host->world), leads);
+    region_clock_allow_removals(jobs->options.clock, jobs->guard.leap_ms <= 0);
+    return jobs->guard.leap_ms <= 0;
 }
 
 /* Does everything that is due. A removal cannot be undone, so it follows the time that a majority
@@ -496,8 +461,13 @@ static void check(struct jobs *jobs) {
     /* A region needs a session key even during the wait after a leap. The keys then age by the
      * time before the leap, because clients may still have sessions under the older keys. */
     if (leads && (!jobs->options.makes_session_keys ||
-                  look_at_session_keys(jobs, removes ? now_ms : now_ms - jobs->leap_ms))) {
+                  look_at_session_keys(jobs, now_ms - jobs->guard.leap_ms))) {
         jobs->has_begun = true;
+    }
+    if (!leads) {
+        jobs->dates = (struct future_dates){.scanned_ms = 0};
+    } else if (jobs->guard.leap_ms == 0) {
+        future_dates_repair(&jobs->dates, jobs->job, jobs->options.trail, now_ms);
     }
     if (jobs->report.purged + jobs->report.pruned > 0) {
         LOG_INFO("jobs.done", F_U64("purged", jobs->report.purged),
@@ -537,6 +507,7 @@ void expiry_job(struct job *job, void *options) {
     enum job_wakeup wakeup = JOB_TIMEOUT;
     uint64_t began_ms;
 
+    jobs.guard.data = jobs.options.data;
     do {
         const bool is_hurried = job_is_hurried(job);
         unsigned tries = is_hurried ? JOBS_CATCH_UP_TRIES : 1;

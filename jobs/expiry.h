@@ -6,9 +6,8 @@
  * (cluster/raft/region_clock.h), and proposes up to LIMIT_JOBS_BATCH commands at once. Each command
  * carries its preconditions, so an outdated view or a second leader does no harm.
  *
- * If the region's time is more than a day ahead of the time that this node knew before it started,
- * the leader logs that and removes nothing for ten minutes. An operator can then correct the
- * clocks. */
+ * The job removes nothing while a leap of the region's time is doubted (clock_guard.h). It also
+ * repairs the schedules that a wrong clock has moved into the future (future_dates.h). */
 #ifndef JOBS_EXPIRY_H
 #define JOBS_EXPIRY_H
 

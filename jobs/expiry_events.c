@@ -40,7 +40,7 @@ bool job_ends_requested_rotation(const Redoubt__Result *result) {
 }
 
 static const char *rotation_of(const struct job_event *event) {
-    if (event->type != COMMAND_KEY_PUT) {
+    if (event->type != COMMAND_KEY_PUT || event->is_repair) {
         return NULL;
     }
     return job_ends_requested_rotation(event->result) ? "ON_DEMAND" : "AUTOMATIC";
@@ -52,7 +52,8 @@ void job_event_tell(struct trail *trail, const struct job_event *event) {
     char arn[LIMIT_SECRET_ID + 1];
     const struct service_event told = {.world = event->world,
                                        .service = key_id != NULL ? AWS_KMS : AWS_SECRETSMANAGER,
-                                       .name = name_of(event->type),
+                                       .name = event->is_repair ? "RepairRotationSchedule"
+                                                                : name_of(event->type),
                                        .region = event->region,
                                        .account = event->account,
                                        .arn = arn,

@@ -13,6 +13,7 @@ struct job_event {
     const char *region;
     const char *account; /* the owner of the secret or key */
     enum command_type type;
+    bool is_repair;                /* the command has repaired a schedule (future_dates.h) */
     const Redoubt__Result *result; /* the command must have succeeded */
 };
 

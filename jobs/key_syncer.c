@@ -167,6 +167,7 @@ static enum errc renew_view(struct key_syncer *syncer) {
     view_free((struct view *)(uintptr_t)syncer->site.view);
     syncer->site.view = view_new(syncer->service->engine);
     syncer->site.now_ms = region_clock_date_ms(syncer->service->clock);
+    syncer->site.is_early = !region_clock_may_remove(syncer->service->clock, syncer->site.now_ms);
     return syncer->site.view != NULL ? OK : err_default(&syncer->err, ERR_NO_MEMORY);
 }
 

@@ -58,7 +58,7 @@ enum {
     LEVEL_OF_SIGN_OUTS = 11,
 };
 
-/* Not released yet */
+/* Released as e472c3b1 */
 enum {
     /* A failover group can own KMS keys, and its prefix can be widened. */
     LEVEL_OF_GROUP_KEYS = 12,
@@ -72,6 +72,8 @@ enum {
     LEVEL_OF_NOTIFICATION_SETTINGS = 12,
     /* A promotion need not pause the rotation of the primary, and a caller can override a pause. */
     LEVEL_OF_PLAIN_PROMOTIONS = 12,
+    /* Secrets are listed by their creation time, and in the same order in every member. */
+    LEVEL_OF_LIST_ORDER = 12,
     /* An administrator can bring the next attempt of a failing rotation forward. */
     LEVEL_OF_ROTATION_RETRIES = 12,
     /* The id of a recorded use can also be the directory name of a role. */
@@ -87,6 +89,18 @@ enum {
     /* An item of a failover group may leave out old versions, and a member notices outdated pages.
      */
     LEVEL_OF_ABRIDGED_ITEMS = 12,
+};
+
+/* Not released yet */
+enum {
+    /* A version records that it is under another KMS key than its secret names. */
+    LEVEL_OF_FORMER_KEYS = 13,
+    /* A failover group records that it is older than kept names. */
+    LEVEL_OF_OLD_GROUP_MARKS = 13,
+    /* The region repairs a rotation's schedule that a wrong clock has moved into the future. */
+    LEVEL_OF_REDATING = 13,
+    /* The move of a secret to a group's key ends the keys that callers have named for members. */
+    LEVEL_OF_UNIFIED_KEYS = 13,
 };
 
 #endif

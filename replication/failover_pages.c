@@ -1,6 +1,7 @@
 #include "replication/failover_pages.h"
 
 #include "base/check.h"
+#include "model/levels.h"
 #include "replication/compare_report.h"
 #include "state/commands/command.pb-c.h"
 #include "state/commands/link_message.h"
@@ -21,6 +22,7 @@ struct walk {
     struct failover_page *page;
     /* The position of the last secret that was scanned. */
     char account[LIMIT_ACCOUNT + 1];
+    bool is_by_seq;
     struct list_position at;
     unsigned looked_at;
     uint64_t effort; /* how much more scanning view_list may do for this page */
@@ -241,6 +243,7 @@ static bool look_at_account(void *arg, const char *account) {
     const struct filter filter = {
         .key = FILTER_PRIMARY_REGION, .values = &walk->region, .n_values = 1};
     const struct list_query query = {.order = LIST_BY_CREATED,
+                                     .is_by_seq = walk->is_by_seq,
                                      .with_scheduled = true,
                                      .filters = &filter,
                                      .n_filters = walk->list == FAILOVER_REPLICAS ? 1 : 0};
@@ -262,7 +265,8 @@ static bool look_at_account(void *arg, const char *account) {
     return walk->code == OK && !walk->is_full;
 }
 
-/* A cursor is "ACCOUNT:SEQ/TIME/RANK". Release 0.3.0 ends it before the first slash. */
+/* A cursor is "ACCOUNT:SEQ/TIME/RANK". It ends before the first slash if the list follows the
+ * order of releases before level 12, as it must while their nodes may get the next request. */
 static enum errc read_place(struct walk *walk, const char *text) {
     const size_t len = strcspn(text, "/");
     char start[FAILOVER_PLACE_TEXT + 1];
@@ -272,8 +276,9 @@ static enum errc read_place(struct walk *walk, const char *text) {
     if (len > FAILOVER_PLACE_TEXT || !failover_place_read(start, walk->account, &walk->at.seq)) {
         return ERR_MALFORMED;
     }
-    if (text[len] == '\0') {
-        return view_list_date_position(walk->view, walk->account, &walk->at);
+    walk->is_by_seq = text[len] == '\0';
+    if (walk->is_by_seq) {
+        return OK;
     }
     walk->at.when = (int64_t)strtoull(text + len + 1, &rest, 16);
     if (*rest != '/') {
@@ -292,11 +297,13 @@ enum errc failover_page_load(const struct view *view, enum failover_list list, c
                         .effort = LIMIT_LIST_EFFORT,
                         .code = OK};
     char first[LIMIT_ACCOUNT + 1];
-    enum errc code = OK;
+    unsigned level = 0;
+    enum errc code = view_level(view, &level);
 
     ret->n = 0;
     ret->next[0] = '\0';
-    if (after[0] != '\0' && (code = read_place(&walk, after)) != OK) {
+    walk.is_by_seq = level < LEVEL_OF_LIST_ORDER;
+    if (code != OK || (after[0] != '\0' && (code = read_place(&walk, after)) != OK)) {
         return code;
     }
     /* Finish the account in which the previous page ended, even if it has been deleted since. */
@@ -308,6 +315,7 @@ enum errc failover_page_load(const struct view *view, enum failover_list list, c
     if (code == OK && walk.is_full) {
         (void)snprintf(ret->next, sizeof(ret->next), "%s:%" PRIu64 "/%" PRIx64 "/%" PRIx64,
                        walk.account, walk.at.seq, (uint64_t)walk.at.when, walk.at.rank);
+        ret->next[walk.is_by_seq ? strcspn(ret->next, "/") : strlen(ret->next)] = '\0';
     }
     return code;
 }

@@ -18,31 +18,19 @@
 #include "replication/groups/witness_inbound.h"
 #include "replication/groups/witness_seal.h"
 #include "replication/inbound_check.h"
+#include "replication/inbound_values.h"
 #include "replication/wire.h"
 #include "state/commands/envelope.h"
 #include "state/commands/groups/group_valid.h"
-#include "state/commands/inbound.h"
 #include "state/commands/parts.h"
-#include "state/commands/replica_key.h"
 #include "storage/groups/group_role.h"
 #include "storage/groups/groups.h"
 #include "storage/groups/owned_keys.h"
 #include "storage/lives.h"
-#include "storage/origin.h"
-#include "storage/overwritten.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-/* Sealed values of one item. */
-struct sealed_values {
-    Redoubt__NewValue *values; /* `sealed` owned, `version_id` borrowed, digest in `digests` */
-    Redoubt__NewValue **ptrs;
-    uint8_t (*digests)[32];
-    size_t n;
-    char *key_name; /* owned; the key for the record of a group's secret, or NULL */
-};
 
 struct work {
     const struct inbound_context *context;
@@ -60,16 +48,6 @@ struct work {
     struct directory_answer directory;
     Redoubt__IdentityPart identities;
 };
-
-static void sealed_values_fini(struct sealed_values *sealed) {
-    for (size_t i = 0; i < sealed->n; i++) {
-        redoubt__sealed__free_unpacked(sealed->values[i].sealed, NULL);
-    }
-    free(sealed->values);
-    free(sealed->ptrs);
-    free(sealed->digests);
-    free(sealed->key_name);
-}
 
 static void work_fini(struct work *work) {
     if (work->wire != NULL && work->sealed != NULL) {
@@ -203,13 +181,17 @@ static void clean_secret(struct work *work, Redoubt__Secret *secret) {
             drop_text(work, &version->other_key_ids[k]);
         }
         version->n_other_key_ids = 0;
+        if (!work->is_group || work->region_level < LEVEL_OF_FORMER_KEYS) {
+            redoubt__regional_name__free_unpacked(version->former_key, &work->memory.allocator);
+            version->former_key = NULL;
+        }
         version->has_digest = false;
         version->has_group_stamp = version->has_group_stamp && work->is_group;
         version->has_last_accessed_day = false;
     }
 }
 
-/* ---- Sealing ---- */
+/* ---- Items ---- */
 
 static enum errc make_prerequisite(struct work *work, const char *account, struct err *err) {
     Redoubt__KeyCreate command = REDOUBT__KEY_CREATE__INIT;
@@ -228,125 +210,6 @@ static enum errc make_prerequisite(struct work *work, const char *account, struc
     redoubt__key__free_unpacked(command.key, NULL);
     return work->prerequisite == NULL ? err_default(err, ERR_NO_MEMORY) : OK;
 }
-
-static bool sealed_values_alloc(struct sealed_values *sealed, size_t n) {
-    sealed->values = calloc(n, sizeof(*sealed->values));
-    sealed->ptrs = calloc(n, sizeof(*sealed->ptrs));
-    sealed->digests = calloc(n, sizeof(*sealed->digests));
-    return sealed->values && sealed->ptrs && sealed->digests;
-}
-
-static enum errc seal_in_group(const struct work *work, const Redoubt__WireItem *wire,
-                               const struct vault_place *place, const Redoubt__WireValue *value,
-                               const char *key_id, struct sealed_values *sealed) {
-    const Redoubt__GroupReplica *replica = grouped_replica(wire->secret->group, place->region);
-    const struct value_destination to = {.keyring = work->context->keyring,
-                                         .view = work->view,
-                                         .place = place,
-                                         .own_key = key_id,
-                                         .has_named_key =
-                                             replica != NULL && replica->kms_key_id != NULL,
-                                         .items = work->items,
-                                         .n_items = (size_t)(sealed - work->sealed) + 1};
-    Redoubt__Sealed **ret = &sealed->values[sealed->n].sealed;
-    const enum errc code = group_inbound_seal(&to, value, ret, sealed->digests[sealed->n]);
-
-    if (code != OK) {
-        redoubt__sealed__free_unpacked(*ret, NULL);
-    }
-    return code;
-}
-
-static enum errc seal_value(struct work *work, const Redoubt__WireItem *wire,
-                            const Redoubt__WireValue *value, const char *key_id,
-                            struct sealed_values *sealed, struct err *err) {
-    const struct vault_place place = {.region = work->context->region,
-                                      .account = wire->account,
-                                      .name = wire->name,
-                                      .suffix = wire->suffix,
-                                      .version_id = value->version_id};
-    const struct secret plaintext = {.data = value->plaintext.data, .len = value->plaintext.len};
-    size_t at = sealed->n;
-    Redoubt__NewValue *out = &sealed->values[at];
-    enum errc code;
-
-    redoubt__new_value__init(out);
-    code = work->is_group
-               ? seal_in_group(work, wire, &place, value, key_id, sealed)
-               : vault_seal(work->context->keyring, work->view, &place, key_id, value->kind,
-                            &plaintext, &out->sealed, sealed->digests[at], err);
-    if (code != OK) {
-        return code;
-    }
-    out->version_id = value->version_id;
-    out->has_kind = true;
-    out->kind = value->kind;
-    out->has_digest = true;
-    out->digest.data = sealed->digests[at];
-    out->digest.len = sizeof(sealed->digests[at]);
-    sealed->ptrs[at] = out;
-    sealed->n++;
-    return OK;
-}
-
-static bool uses_local_key(const struct work *work, const Redoubt__WireItem *wire,
-                           const Redoubt__Secret *local) {
-    const char *from = work->wire->from_region;
-
-    if (local->replica_of == NULL) {
-        return work->region_level >= LEVEL_OF_OVERWRITTEN &&
-               replica_inherits_key(local, from, wire->suffix, wire->kms_key_id) &&
-               ((wire->force && !work->context->keeps_names) || name_is_given(local, from));
-    }
-    return strcmp(local->suffix, wire->suffix) == 0 &&
-           (origin_is(local->replica_of, from) ||
-            origin_yields_to(local->replica_of, from, wire->epoch_ms)) &&
-           replica_keeps_own_key(local, wire->kms_key_id);
-}
-
-/* The key that the values of an item go under: the link's, unless this region has chosen another
- * one for its replica. *ret_id owned (free); errors of vault_resolve_key. */
-static enum errc resolve_key(const struct work *work, const Redoubt__WireItem *wire, char **ret_id,
-                             struct err *err) {
-    Redoubt__Secret *local = NULL;
-    enum errc code = view_secret(work->view, wire->account, wire->name, &local);
-
-    if (code != OK) {
-        return err_default(err, code);
-    }
-    if (local != NULL && uses_local_key(work, wire, local)) {
-        /* Whoever chose it was asked for his permissions, also for another account's. */
-        code = vault_resolve_any_key(work->view, wire->account, local->kms_key_id, ret_id, err);
-    } else {
-        code = vault_resolve_key(work->view, wire->account, wire->kms_key_id, ret_id, err);
-    }
-    redoubt__secret__free_unpacked(local, NULL);
-    return code;
-}
-
-/* ERR_RESOURCE_NOT_FOUND: the default key must be made first; ERR_INVALID_PARAMETER or
- * ERR_ENCRYPTION_FAILURE: the key cannot be used. */
-static enum errc seal_values(struct work *work, const Redoubt__WireItem *wire,
-                             struct sealed_values *sealed, struct err *err) {
-    char *key_id = NULL;
-    enum errc code = OK;
-
-    if (wire->n_values > 0 && !sealed_values_alloc(sealed, wire->n_values)) {
-        return err_default(err, ERR_NO_MEMORY);
-    }
-    if (work->is_group) {
-        code = group_inbound_key(work->view, work->wire, wire, &sealed->key_name, &key_id, err);
-    } else if (wire->n_values > 0) {
-        code = resolve_key(work, wire, &key_id, err);
-    }
-    for (size_t i = 0; code == OK && i < wire->n_values; i++) {
-        code = seal_value(work, wire, wire->values[i], key_id, sealed, err);
-    }
-    free(key_id);
-    return code;
-}
-
-/* ---- Items ---- */
 
 static void item_decide(Redoubt__InboundItem *item, Redoubt__Verdict verdict) {
     item->has_verdict = true;
@@ -385,7 +248,13 @@ static enum errc take_upsert(struct work *work, size_t at, struct err *err) {
     Redoubt__WireItem *wire = work->wire->items[at];
     Redoubt__InboundItem *item = &work->items[at];
     struct sealed_values *sealed = &work->sealed[at];
-    enum errc code = seal_values(work, wire, sealed, err);
+    const struct inbound_batch batch = {.context = work->context,
+                                        .view = work->view,
+                                        .wire = work->wire,
+                                        .is_group = work->is_group,
+                                        .region_level = work->region_level,
+                                        .items = work->items};
+    const enum errc code = inbound_values_seal(&batch, at, sealed, err);
 
     if (code == ERR_RESOURCE_NOT_FOUND) {
         return make_prerequisite(work, wire->account, err);

@@ -345,10 +345,14 @@ static enum errc upsert_open(const struct builder *builder, const struct outgoin
                                           .suffix = item->key.suffix,
                                           .version_id = upsert->versions[i]->id};
         Redoubt__WireValue *value = &upsert->wire_values[i];
-        enum errc code = vault_open(builder->request->keyring, builder->request->view, &place,
-                                    upsert->sealed[i], &upsert->plaintexts[i], err);
+        const enum errc code =
+            upsert->versions[i]->former_key != NULL
+                ? vault_open_former(builder->request->keyring, builder->request->view, &place,
+                                    upsert->sealed[i], &upsert->plaintexts[i])
+                : vault_open(builder->request->keyring, builder->request->view, &place,
+                             upsert->sealed[i], &upsert->plaintexts[i], err);
         if (code != OK) {
-            return code;
+            return err_default(err, code);
         }
         redoubt__wire_value__init(value);
         value->version_id = upsert->versions[i]->id;

@@ -9,6 +9,7 @@ static void version_strip(Redoubt__Version *version) {
     version->n_other_key_ids = 0;
     version->has_last_accessed_day = false;
     version->has_group_stamp = false;
+    version->former_key = NULL;
 }
 
 bool replicated_fields_init(struct replicated_fields *replicated_fields,

@@ -8,6 +8,7 @@
 #include "rotation/group_rules.h"
 #include "rotation/majority.h"
 #include "rotation/managed.h"
+#include "rotation/rotation_quotas.h"
 #include "rotation/step.h"
 #include "rotation/token.h"
 #include "state/commands/rotation.h"
@@ -158,7 +159,7 @@ static bool begin(struct run *run) {
     bool has_begun;
 
     world_uuid(run->tools->world, token);
-    command_quotas(run->tools->quotas, &quotas);
+    rotation_quotas(run->tools->quotas, run->tools->clock, &quotas);
     command.ref = &ref;
     command.token = token;
     command.has_now_ms = true;

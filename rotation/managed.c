@@ -10,6 +10,7 @@
 #include "rotation/database/database_password.h"
 #include "rotation/majority.h"
 #include "rotation/managed_values.h"
+#include "rotation/rotation_quotas.h"
 #include "state/commands/secret_ops.h"
 #include "storage/vault.h"
 
@@ -162,7 +163,7 @@ static enum errc propose_value(const struct managed_state *state, const struct s
     new_value.kind = REDOUBT__VALUE_KIND__VALUE_STRING;
     new_value.has_digest = true;
     new_value.digest = (ProtobufCBinaryData){.len = sizeof(digest), .data = digest};
-    command_quotas(context->quotas, &quotas);
+    rotation_quotas(context->quotas, context->clock, &quotas);
     put.ref = &ref;
     put.value = &new_value;
     put.stages = stages;
@@ -296,7 +297,7 @@ static struct proposal *propose_current(const struct managed_state *state) {
     if (from != NULL) {
         update.remove_from = from->id;
     }
-    command_quotas(context->quotas, &quotas);
+    rotation_quotas(context->quotas, context->clock, &quotas);
     update.ref = &ref;
     update.stage = current;
     update.move_to = (char *)(uintptr_t)context->token;

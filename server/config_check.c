@@ -19,6 +19,7 @@
 #include "server/config/reference.h"
 #include "server/config/root_credentials.h"
 #include "server/config/service_user.h"
+#include "server/config/stored_settings.h"
 #include "server/rotations.h"
 
 #include <errno.h>
@@ -207,6 +208,7 @@ static void check_target(const struct config *config, bool is_offline, struct fi
     static const char setting[] = "[backup] target";
     const struct target_options options = {.place = config->backup_target,
                                            .credentials = bucket_key_file(config, findings),
+                                           .is_keys_only = stored_settings_name_credentials(config),
                                            .uses_worker = true};
     char folder[LIMIT_REGION_NAME + 2];
     struct target *target = NULL;

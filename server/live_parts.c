@@ -5,6 +5,7 @@
 #include "backup/manager/backup_manager.h"
 #include "base/self.h"
 #include "server/certificate_check.h"
+#include "server/config/stored_settings.h"
 
 #include <string.h>
 
@@ -74,6 +75,7 @@ enum errc live_parts_new_backups(struct parts *parts, const struct config *confi
         .disk_reserve = (uint64_t)config->disk_reserve_mib << 20,
         .target = keep(parts, config->backup_target),
         .credentials = keep(parts, config->backup_credentials),
+        .is_keys_only = stored_settings_name_credentials(config),
         .uses_worker = true,
         .root_keys = service->manager,
         .recovery_key = keep(parts, config->backup_recovery_key),

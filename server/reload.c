@@ -43,6 +43,14 @@ static struct config *find_next(const struct config *running, const struct confi
     return next;
 }
 
+/* A file of credentials may do more once the node's own file names it. */
+static bool is_changed(const struct setting *setting, const struct config *running,
+                       const struct config *next) {
+    return setting_compare(setting, running, next) != SETTING_SAME ||
+           (setting == setting_find("backup", "credentials") &&
+            stored_settings_name_credentials(running) != stored_settings_name_credentials(next));
+}
+
 /* If the part refuses its new settings, they get their old values back in `next`. */
 static void apply_part(struct parts *parts, const struct live_part *part, struct config *next) {
     const struct setting *changed = NULL;
@@ -50,7 +58,7 @@ static void apply_part(struct parts *parts, const struct live_part *part, struct
 
     for (size_t i = 0; changed == NULL && i < settings_len; i++) {
         if (live_part_has(part, &settings_table[i]) &&
-            setting_compare(&settings_table[i], parts->config, next) != SETTING_SAME) {
+            is_changed(&settings_table[i], parts->config, next)) {
             changed = &settings_table[i];
         }
     }

@@ -174,7 +174,7 @@ static bool can_complete(const struct kms_site *site, const Redoubt__Key *key) {
 
 static bool is_due(const struct kms_site *site, const Redoubt__Key *key) {
     return kms_is_primary(key, site->region) && key->state == REDOUBT__KEY_STATE__KEY_ENABLED &&
-           key->has_next_rotation_ms && key->next_rotation_ms <= site->now_ms &&
+           !site->is_early && key->has_next_rotation_ms && key->next_rotation_ms <= site->now_ms &&
            key->n_versions < LIMIT_KEY_VERSIONS && kms_pending_version(key) == NULL;
 }
 

@@ -29,6 +29,7 @@ struct kms_site {
     const struct world *world;
     struct arena *arena;
     int64_t now_ms;
+    bool is_early; /* the region's clock does not confirm `now_ms`, so no rotation is due */
     struct err *err;
 };
 

@@ -272,9 +272,9 @@ enum errc vault_new_key(struct keyring *keyring, const struct world *world, cons
     return OK;
 }
 
-/* A key's state restricts its callers. The members of a group copy values whatever that state is.
- */
-enum use { FOR_CALLER, FOR_MEMBER };
+/* A key's state restricts its callers. Replication ignores the state of a group's key, and that of
+ * a version's former key. */
+enum use { FOR_CALLER, FOR_MEMBER, FOR_FORMER_KEY };
 
 /* An enabled key, and whose it is; ERR_CRYPTO when there is none, for the caller to name after its
  * act. */
@@ -288,7 +288,7 @@ static enum errc usable_key(const struct view *view, const char *account, const 
         return code;
     }
     if (key == NULL || ((!key->has_state || key->state != REDOUBT__KEY_STATE__KEY_ENABLED) &&
-                        (use == FOR_CALLER || key->group == NULL))) {
+                        (use == FOR_CALLER || (use == FOR_MEMBER && key->group == NULL)))) {
         if (key != NULL) {
             redoubt__key__free_unpacked(key, NULL);
         }
@@ -438,6 +438,14 @@ enum errc vault_seal_copy(struct keyring *keyring, const struct view *view,
     return code == ERR_CRYPTO ? ERR_ENCRYPTION_FAILURE : code;
 }
 
+enum errc vault_seal_former(struct keyring *keyring, const struct view *view,
+                            const struct vault_place *place, const char *key_name,
+                            const struct secret *value, Redoubt__Sealed **ret) {
+    const enum errc code = seal_named(keyring, view, place, key_name, FOR_FORMER_KEY, value, ret);
+
+    return code == ERR_CRYPTO ? ERR_ENCRYPTION_FAILURE : code;
+}
+
 /* One ciphertext alone, whatever others it has. ERR_CRYPTO: it does not open. */
 static enum errc open_one(struct keyring *keyring, const struct view *view,
                           const struct vault_place *place, const Redoubt__Sealed *sealed,
@@ -489,6 +497,12 @@ enum errc vault_open_copy(struct keyring *keyring, const struct view *view,
                           const struct vault_place *place, const Redoubt__Sealed *sealed,
                           struct secret *ret) {
     return open_any(keyring, view, place, sealed, FOR_MEMBER, ret);
+}
+
+enum errc vault_open_former(struct keyring *keyring, const struct view *view,
+                            const struct vault_place *place, const Redoubt__Sealed *sealed,
+                            struct secret *ret) {
+    return open_any(keyring, view, place, sealed, FOR_FORMER_KEY, ret);
 }
 
 enum errc vault_has_key(const struct view *view, const char *account, const Redoubt__Sealed *sealed,

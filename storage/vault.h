@@ -80,6 +80,14 @@ MUSTCHECK enum errc vault_seal_copy(struct keyring *keyring, const struct view *
 MUSTCHECK enum errc vault_open_copy(struct keyring *keyring, const struct view *view,
                                     const struct vault_place *place, const Redoubt__Sealed *sealed,
                                     struct secret *ret);
+/* These two functions copy a value that is under a former key (former_keys.h). They accept any key
+ * in any state, because a retired key is often disabled. */
+MUSTCHECK enum errc vault_seal_former(struct keyring *keyring, const struct view *view,
+                                      const struct vault_place *place, const char *key_name,
+                                      const struct secret *value, Redoubt__Sealed **ret);
+MUSTCHECK enum errc vault_open_former(struct keyring *keyring, const struct view *view,
+                                      const struct vault_place *place,
+                                      const Redoubt__Sealed *sealed, struct secret *ret);
 /* One of the keys that it is sealed under is enabled: else it opens for nobody, and nothing is
  * wrong with it. */
 MUSTCHECK enum errc vault_has_key(const struct view *view, const char *account,

@@ -131,10 +131,6 @@ struct list_position {
 /* Returns 0 for a secret outside failover groups, and otherwise a number above every created_seq.
  */
 uint64_t list_rank_of(const Redoubt__Secret *secret);
-/* Sets at->when for LIST_BY_CREATED, if the position comes from a release that ordered by at->seq
- * alone. */
-MUSTCHECK enum errc view_list_date_position(const struct view *view, const char *account,
-                                            struct list_position *at);
 /* Finds out whether the account has a replica or a copy that belongs to no failover group. Its name
  * must be `name`, or with `is_prefix` begin with `name`. */
 MUSTCHECK enum errc view_has_foreign(const struct view *view, const char *account, const char *name,
@@ -143,6 +139,7 @@ MUSTCHECK enum errc view_has_foreign(const struct view *view, const char *accoun
 struct list_query {
     enum list_order order;
     bool descending;
+    bool is_by_seq; /* LIST_BY_CREATED follows created_seq alone, as in releases before level 12 */
     bool with_scheduled;          /* those too that are scheduled for deletion */
     const struct filter *filters; /* all of them (model/filter.h); borrowed */
     size_t n_filters;

@@ -1,5 +1,6 @@
 /* Lists of view.h: the rows of the order are walked, and their summaries (index_rows.h) looked at.
  * Only what satisfies the filters is read. */
+#include "base/bytes.h"
 #include "base/limits.h"
 #include "storage/groups/group_role.h"
 #include "storage/index.h"
@@ -107,7 +108,7 @@ static enum errc give(struct list *list, bool *ret_is_taken) {
 struct place {
     int64_t when;
     uint64_t tie;
-    uint64_t seq; /* only in read_named and walk_places */
+    uint64_t seq; /* only where look_at_place follows */
 };
 
 static enum errc look_at(struct list *list, const struct place *place, const uint8_t *summary,
@@ -297,6 +298,30 @@ static enum errc walk_places(struct list *list, struct place *places, size_t n) 
     return code;
 }
 
+/* ---- by created_seq ---- */
+
+static enum errc walk_seqs(struct list *list) {
+    const bool has_from = list->cursor->at.is_set;
+    struct key prefix, from;
+    struct scan scan;
+
+    if (!index_key_prefix(&prefix, INDEX_SPACE_SECRET, list->account) ||
+        !index_key_seq(&from, list->account, list->cursor->at.seq)) {
+        return OK;
+    }
+    scan_begin_in(&scan, list->view, FAMILY_INDEX, &prefix, has_from ? &from : NULL,
+                  list->query->descending);
+    while (!list->cursor->has_more && scan_row(&scan)) {
+        if (!has_from || key_compare(scan.key, scan.key_len, from.data, from.len) != 0) {
+            struct place place = {.seq = get_be64(scan.key + scan.key_len - sizeof(uint64_t))};
+
+            scan.code = read_when(list, &place);
+            scan.code = scan.code == OK ? look_at_place(list, &place) : scan.code;
+        }
+    }
+    return scan_outcome(&scan, "listing secrets");
+}
+
 /* ---- which way ---- */
 
 static enum errc walk(struct list *list) {
@@ -309,6 +334,9 @@ static enum errc walk(struct list *list) {
     size_t n = 0;
     enum errc code = OK;
 
+    if (list->query->is_by_seq) {
+        return walk_seqs(list);
+    }
     if (!index_key_prefix(&all, spaces[list->query->order], list->account) ||
         !index_key_name_prefix(&names, list->account, name)) {
         return OK;
@@ -343,33 +371,6 @@ enum errc view_list(const struct view *view, const char *account, const struct l
     list.groups = groups;
     cursor->has_more = false;
     return code != OK ? code : view_outcome(view, walk(&list), "listing secrets");
-}
-
-/* If the position's secret is gone, the next secret gives the time. */
-enum errc view_list_date_position(const struct view *view, const char *account,
-                                  struct list_position *at) {
-    struct index_secret row;
-    struct key prefix, from;
-    struct scan scan;
-    size_t len;
-
-    at->when = INT64_MAX;
-    if (!index_key_prefix(&prefix, INDEX_SPACE_SECRET, account) ||
-        !index_key_seq(&from, account, at->seq)) {
-        return OK;
-    }
-    scan_begin_in(&scan, view, FAMILY_INDEX, &prefix, &from, false);
-    if (scan_row(&scan)) {
-        const uint8_t *value = scan_value(&scan, &len);
-
-        if (index_secret_decode(value, len, &row)) {
-            at->when = row.created_ms;
-            at->rank = key_compare(scan.key, scan.key_len, from.data, from.len) == 0 ? row.rank : 0;
-        } else {
-            scan.code = ERR_CORRUPT;
-        }
-    }
-    return scan_outcome(&scan, "listing secrets");
 }
 
 enum errc view_has_foreign(const struct view *view, const char *account, const char *name,

@@ -220,13 +220,13 @@ static const char *owned_key_arn(struct op_context *context, const char *account
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     AUTO(key_release) Redoubt__Key *key = NULL;
 
-    return view_groups(context->view, &groups) == OK &&
-                   view_owned_key(context->view, groups_find_keys(groups, account), name, &key) ==
-                       OK &&
-                   key != NULL
-               ? arena_printf(context->arena, "arn:%s:kms:%s:%s:key/%s",
-                              partition_of_region(region), region, account, key->id)
-               : NULL;
+    if (view_groups(context->view, &groups) != OK ||
+        view_owned_key(context->view, groups_find_keys(groups, account), name, &key) != OK) {
+        context->arena->failed = true; /* an absent key could get the request past a Deny */
+    }
+    return key != NULL ? arena_printf(context->arena, "arn:%s:kms:%s:%s:key/%s",
+                                      partition_of_region(region), region, account, key->id)
+                       : NULL;
 }
 
 /* Of the key that the request names, if it names one. Which key another account's alias names is
@@ -257,7 +257,11 @@ static const char *wanted_key_arn(const struct subject *subject) {
                             partition_of_region(context->signed_region), context->signed_region,
                             account, group_key_short(text));
     }
-    if (vault_resolve_key(context->view, account, text, &key_id, NULL) == OK) {
+    const enum errc code = vault_resolve_key(context->view, account, text, &key_id, NULL);
+
+    context->arena->failed =
+        context->arena->failed || code == ERR_IO || code == ERR_CORRUPT || code == ERR_NO_MEMORY;
+    if (code == OK) {
         arn = arena_printf(context->arena, "arn:%s:kms:%s:%s:key/%s",
                            partition_of_region(context->region), context->region, account, key_id);
     }

@@ -3,6 +3,8 @@
 #include "api/access/key_access.h"
 #include "api/access/kms_key.h"
 #include "api/access/writer.h"
+#include "state/commands/shipped_values.h"
+#include "storage/former_keys.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -54,10 +56,28 @@ enum errc copy_access_ask(struct op_context *context, const char *action, const 
     return key_access_ask(&there, action, &place, key, true);
 }
 
+/* A version that the copy has already needs no permission, so that a former key can be retired. */
+static enum errc ask_former_keys(struct op_context *context, const Redoubt__Secret *primary,
+                                 const Redoubt__Secret *copy) {
+    AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
+    enum errc code = view_secret_keys(context->view, context->account, primary, &keys);
+
+    code = code == OK ? OK : err_default(context->err, code);
+    for (size_t i = 0; code == OK && i < primary->n_versions; i++) {
+        const Redoubt__Version *version = primary->versions[i];
+
+        if (version_former_key(&keys, version) != NULL && shipped_stored(copy, version) == NULL) {
+            code = key_access_to_version(context, primary, version);
+        }
+    }
+    return code;
+}
+
 enum errc copy_access_ask_both(struct op_context *context, const Redoubt__Secret *primary,
                                const char *copy_account, const Redoubt__Secret *copy) {
-    const enum errc code = copy_access_ask(context, "kms:Decrypt", context->account, primary);
+    enum errc code = copy_access_ask(context, "kms:Decrypt", context->account, primary);
 
+    code = code == OK ? ask_former_keys(context, primary, copy) : code;
     return code == OK ? copy_access_ask(context, "kms:Encrypt", copy_account, copy) : code;
 }
 

@@ -474,8 +474,11 @@ enum errc group_access_not_found(struct op_context *context) {
 const char *group_access_primary(struct op_context *context, const struct op_target *target) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
 
-    if (target->secret == NULL || target->secret->group == NULL ||
-        view_groups(context->view, &groups) != OK) {
+    if (target->secret == NULL || target->secret->group == NULL) {
+        return NULL;
+    }
+    if (view_groups(context->view, &groups) != OK) {
+        context->arena->failed = true; /* an absent key could get the request past a Deny */
         return NULL;
     }
     const Redoubt__Group *group =

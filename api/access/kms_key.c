@@ -85,6 +85,27 @@ static enum errc is_known_in(struct op_context *context, const char *account, co
     return code == OK ? OK : err_default(context->err, code);
 }
 
+struct op_context kms_as_named(const struct op_context *context, const char *text) {
+    struct op_context named = *context;
+    char field[32];
+    char region[LIMIT_REGION_NAME + 1];
+
+    if (text != NULL && begins_with(text, "arn:") && take_field(&text, field, sizeof(field)) &&
+        take_field(&text, field, sizeof(field)) && take_field(&text, field, sizeof(field)) &&
+        take_field(&text, region, sizeof(region))) {
+        const char *copy = arena_strdup(context->arena, region);
+
+        named.signed_region = copy != NULL ? copy : named.signed_region;
+    }
+    return named;
+}
+
+const char *kms_named_arn(const struct op_context *context, const void *in, const char *key_id) {
+    struct op_context named = kms_as_named(context, shape_text(context->op->in, in, F_KEY));
+
+    return kms_key_arn(&named, key_id);
+}
+
 /* *ret: what stands behind the account in arn:PARTITION:kms:REGION:ACCOUNT:..., borrowed. */
 static enum errc resource_of_arn(struct op_context *context, const char *arn, const char **ret) {
     char field[32];

@@ -40,6 +40,12 @@ struct op_context kms_context_of(const struct op_context *context, const char *t
 bool kms_is_same_key(struct op_context *context, const void *in, const char *text);
 /* Returns "arn:PARTITION:kms:REGION:ACCOUNT:key/ID". */
 const char *kms_key_arn(struct op_context *context, const char *key_id);
+/* Returns a copy of `context` whose ARNs have the region of `text`, if that is the ARN by which a
+ * key has been found. A group's key has an ARN in each member, and clients such as the AWS
+ * Encryption SDK expect the response to repeat theirs. `text` may be NULL. */
+struct op_context kms_as_named(const struct op_context *context, const char *text);
+/* Returns the ARN for the response to the request `in`, whose key has been found. */
+const char *kms_named_arn(const struct op_context *context, const void *in, const char *key_id);
 /* Returns the ARN of an alias. `alias` starts with "alias/". */
 const char *kms_alias_arn(struct op_context *context, const char *alias);
 /* Fails with `code`. The message is the key's ARN followed by `what`, such as "is disabled." */

@@ -5,8 +5,11 @@
 #include "api/access/key_questions.h"
 #include "model/secret_id.h"
 #include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
+#include "storage/former_keys.h"
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_role.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/key_copies.h"
 
 #include <string.h>
@@ -237,15 +240,14 @@ static enum errc check_signed_key(struct op_context *context, const Redoubt__Sec
     return code == ERR_ACCESS_DENIED ? refuse(context, region, answer) : code;
 }
 
-enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt__Secret *secret,
-                                      const Redoubt__Version *version) {
+static enum errc check_under_named_key(struct op_context *context, const Redoubt__Secret *secret,
+                                       const Redoubt__Version *version) {
     const char *region = context->signed_region;
     const char *key = NULL;
     bool has_key = false;
 
-    if (strcmp(region, context->region) == 0 ||
-        (group_key_is_shared(secret->group, region) &&
-         group_key_is_shared(secret->group, context->region))) {
+    if (group_key_is_shared(secret->group, region) &&
+        group_key_is_shared(secret->group, context->region)) {
         return OK;
     }
     enum errc code = find_signed_key(context, secret, &has_key, &key);
@@ -264,4 +266,48 @@ enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt_
                                            .key = op_lend(key)};
     context->err->code = OK;
     return check_signed_key(context, secret, version, &question);
+}
+
+static bool has_former_key(const Redoubt__Secret *secret, const Redoubt__Version *version) {
+    return secret->group != NULL && version->former_key != NULL && version->key_id != NULL;
+}
+
+/* Checks the version as if its secret still named the former key. */
+static enum errc check_under_former_key(struct op_context *context, const Redoubt__Secret *secret,
+                                        const Redoubt__Version *version) {
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    Redoubt__Grouped grouped = grouped_under_former_key(secret->group, version);
+    Redoubt__Secret former = *secret;
+    bool is_owned = false;
+    enum errc code = view_key(context->view, context->account, version->key_id, &key);
+
+    code = code == OK ? view_key_is_owned(context->view, key, &is_owned) : code;
+    grouped.key_id = is_owned ? version->key_id : NULL;
+    former.group = &grouped;
+    former.kms_key_id = key == NULL || key->is_customers ? version->key_id : NULL;
+    return code == OK ? check_under_named_key(context, &former, version)
+                      : err_default(context->err, code);
+}
+
+enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt__Secret *secret,
+                                      const Redoubt__Version *version) {
+    if (strcmp(context->signed_region, context->region) == 0) {
+        return OK;
+    }
+    if (version != NULL && has_former_key(secret, version)) {
+        return check_under_former_key(context, secret, version);
+    }
+    enum errc code = check_under_named_key(context, secret, version);
+    const char *checked = NULL;
+
+    /* Each check can cost a question, so one version stands for the next ones under its key. */
+    for (size_t i = 0; code == OK && version == NULL && i < secret->n_versions; i++) {
+        const Redoubt__Version *old = secret->versions[i];
+
+        if (has_former_key(secret, old) && !texts_are_equal(checked, old->key_id)) {
+            checked = old->key_id;
+            code = check_under_former_key(context, secret, old);
+        }
+    }
+    return code;
 }

@@ -166,7 +166,7 @@ static enum errc may_change(const struct session_keys_maker *maker, const struct
 }
 
 static bool is_old(const struct row *newest, int64_t now_ms) {
-    return newest->number == 0 ||
+    return newest->number == 0 || newest->created_ms > now_ms + LIMIT_FUTURE_MS ||
            newest->created_ms <= now_ms - (int64_t)LIMIT_SESSION_KEY_DAYS * DAY_MS;
 }
 

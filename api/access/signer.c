@@ -348,7 +348,9 @@ static enum errc find_session(const struct search *search, int64_t now_ms, uint8
     }
     code = session_open(search->view, search->signers->keyring, claim->access_key_id, token, len,
                         search->arena, &session);
-    if (code == OK && now_ms >= session->expires_ms) {
+    /* A session that a wrong clock has dated in the future would outlive its duration. */
+    if (code == OK &&
+        (now_ms >= session->expires_ms || session->issued_ms > now_ms + LIMIT_FUTURE_MS)) {
         code = ERR_EXPIRED_TOKEN;
     }
     if (code == OK) {

@@ -4,9 +4,11 @@
 #include "api/access/key_access.h"
 #include "api/access/writer.h"
 #include "api/admin/admin.h"
+#include "model/secret_id.h"
 #include "replication/inbound_check.h"
+#include "state/commands/state.h"
 #include "state/commands/valid.h"
-#include "storage/groups/groups.h"
+#include "storage/groups/owned_keys.h"
 
 #include <string.h>
 
@@ -14,6 +16,9 @@
 OP_IN(IN)
 
 static bool question_is_valid(const Redoubt__KeyQuestion *question) {
+    if (question->purpose == REDOUBT__KEY_PURPOSE__KEY_TO_NAME) {
+        return account_is_valid(question->account) && kms_name_is_valid(question->key);
+    }
     return key_purpose_actions(question->purpose) != NULL &&
            inbound_place_is_valid(question->account, question->name) && question->suffix != NULL &&
            text_is_at_most(question->suffix, LIMIT_ARN_SUFFIX) &&
@@ -29,6 +34,20 @@ static bool message_is_valid(const Redoubt__KeyQuestions *message) {
         is_valid = question_is_valid(message->items[i]);
     }
     return is_valid;
+}
+
+/* An alias of a group's key does not count, because its deletion may still be on its way. */
+static enum errc answer_about_alias(const struct view *view, const Redoubt__KeyQuestion *question,
+                                    enum key_answer *ret) {
+    AUTO(text_release) char *key_id = NULL;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    bool is_owned = false;
+    enum errc code = view_alias(view, question->account, question->key, &key_id);
+
+    code = code == OK && key_id != NULL ? view_key(view, question->account, key_id, &key) : code;
+    code = code == OK ? view_key_is_owned(view, key, &is_owned) : code;
+    *ret = key_id != NULL && !is_owned ? KEY_REFUSED : KEY_ALLOWED;
+    return code;
 }
 
 static enum errc check_key_access(struct task *task) {
@@ -50,7 +69,10 @@ static enum errc check_key_access(struct task *task) {
         enum key_answer answer = KEY_SILENT;
 
         client.account = message->items[i]->account;
-        code = knows_caller ? key_access_answer(&client, message->items[i], &answer) : OK;
+        code = message->items[i]->purpose == REDOUBT__KEY_PURPOSE__KEY_TO_NAME
+                   ? answer_about_alias(client.view, message->items[i], &answer)
+               : knows_caller ? key_access_answer(&client, message->items[i], &answer)
+                              : OK;
         answers[i] = (char)answer;
     }
     ((struct key_answers *)task->out)->answers = arena_strdup(task->arena, answers);

@@ -1,5 +1,6 @@
 /* Lists and changes the settings that the directory stores for many nodes (docs/settings.md). */
 #include "api/admin/admin.h"
+#include "api/admin/groups/group_admission.h"
 #include "api/iam/iam_directory.h"
 #include "api/shared_settings.h"
 #include "base/log.h"
@@ -288,8 +289,16 @@ static enum errc check_change(struct task *task) {
         return err_set(task->err, ERR_MALFORMED,
                        "\"scope\" must be " SETTINGS_OF_ALL ", or the name of a region.");
     }
-    return task->service->check_setting != NULL ? admin_check_how(task, in->how, "dry-run prune")
-                                                : ERR_UNAVAILABLE;
+    const enum errc code = task->service->check_setting != NULL
+                               ? admin_check_how(task, in->how, "dry-run prune")
+                               : ERR_UNAVAILABLE;
+
+    if (code != OK) {
+        return code;
+    }
+    /* The caller needs the permission in every region that would follow the change. */
+    return strcmp(in->scope, SETTINGS_OF_ALL) == 0 ? group_authorize_everywhere(task)
+                                                   : group_authorize(task, NULL, in->scope);
 }
 
 /* Settings choose where backups and audit records go, which key decrypts backups, whose tokens are

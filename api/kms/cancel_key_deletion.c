@@ -44,6 +44,6 @@ static enum errc reply(struct op_context *context, const void *in, const Redoubt
                        void *out_any) {
     struct out *out = out_any;
 
-    out->key_id = kms_key_arn(context, result->key->id);
+    out->key_id = kms_named_arn(context, in, result->key->id);
     return out->key_id != NULL ? OK : op_no_memory(context);
 }

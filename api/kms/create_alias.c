@@ -1,10 +1,12 @@
 /* CreateAlias: another name for a key, which secrets and requests can use in its place. */
+#include "api/access/key_questions.h"
 #include "api/kms/op_kms.h"
 #include "model/partition.h"
 #include "storage/groups/owned_keys.h"
 #include "storage/key_copies.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define IN(X)                                                                                      \
     KMS_ALIAS(X, F_NONE)                                                                           \
@@ -21,6 +23,33 @@ const struct op op_kms_create_alias = {
                    ERR_KMS_INVALID_STATE),
 };
 
+/* Asks the member whether it has a regional alias of this name. This region's copy of that member's
+ * keys lags, so it counts only if the member does not answer. */
+static enum errc is_taken_in(struct op_context *context, const char *region, const char *alias,
+                             bool *ret) {
+    AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;
+    const Redoubt__KeyQuestion question = {.purpose = REDOUBT__KEY_PURPOSE__KEY_TO_NAME,
+                                           .account = op_lend(context->account),
+                                           .key = op_lend(alias)};
+    enum key_answer answer = KEY_SILENT;
+    enum errc code = key_questions_ask(context, region, &question, &answer);
+
+    *ret = answer == KEY_REFUSED;
+    if (code != OK || answer == KEY_REFUSED || answer == KEY_ALLOWED) {
+        return code;
+    }
+    code = view_key_copies(context->view, region, &copies);
+    if (code == OK && (copies == NULL || copies->is_too_large)) {
+        return err_set(
+            context->err, ERR_REGION_UNREACHABLE,
+            "Region %s does not answer, and %s has no list of that region's aliases. Try "
+            "again when it is back, or has been removed from the failover group.",
+            region, context->region);
+    }
+    *ret = key_copies_find(copies, context->account, alias) != NULL;
+    return code == OK ? OK : err_default(context->err, code);
+}
+
 /* A group's alias would replace a member's regional alias of the same name, and so give the
  * caller's key the secrets that use that alias. Sets *ret to such a member, or leaves it as it is.
  */
@@ -34,12 +63,13 @@ static enum errc find_in_members(struct op_context *context, const struct in *in
     const Redoubt__Group *group = groups_find_owner(groups, key);
 
     for (size_t i = 0; code == OK && group != NULL && i < group->config->n_members; i++) {
-        AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;
+        const char *region = group->config->members[i]->region;
+        bool is_taken = false;
 
-        code = view_key_copies(context->view, group->config->members[i]->region, &copies);
-        if (key_copies_find(copies, context->account, in->alias) != NULL) {
-            *ret = arena_strdup(context->arena, copies->region);
-        }
+        code = strcmp(region, context->region) != 0
+                   ? is_taken_in(context, region, in->alias, &is_taken)
+                   : OK;
+        *ret = is_taken ? arena_strdup(context->arena, region) : *ret;
     }
     return code == OK ? op_done(context) : code;
 }

@@ -46,7 +46,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     if (code != OK) {
         return code;
     }
-    out->key_id = kms_key_arn(context, key->id);
+    out->key_id = kms_named_arn(context, in, key->id);
     out->plain = plain;
     out->algorithm = "SYMMETRIC_DEFAULT";
     out->material_id = kms_material_id_of(context, key, in->ciphertext);

@@ -23,6 +23,8 @@ static enum errc run(struct op_context *context, const struct in *in,
     if (code != OK) {
         return code;
     }
-    out->metadata = kms_metadata(context, key);
+    struct op_context named = kms_as_named(context, in->key_id);
+
+    out->metadata = kms_metadata(&named, key);
     return out->metadata != NULL ? OK : op_no_memory(context);
 }

@@ -40,7 +40,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     if (code != OK) {
         return code;
     }
-    out->key_id = kms_key_arn(context, key->id);
+    out->key_id = kms_named_arn(context, in, key->id);
     out->algorithm = "SYMMETRIC_DEFAULT";
     return out->key_id != NULL ? OK : op_no_memory(context);
 }

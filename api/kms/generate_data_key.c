@@ -73,7 +73,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         return code;
     }
     out->plain = op_new_secret(context->arena, size);
-    out->key_id = kms_key_arn(context, key->id);
+    out->key_id = kms_named_arn(context, in, key->id);
     out->material_id = kms_current_material_id(context, key);
     if (out->plain == NULL || context->arena->failed) {
         return op_no_memory(context);

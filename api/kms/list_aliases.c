@@ -33,6 +33,7 @@ const struct op op_kms_list_aliases = {
 struct walk {
     struct kms_page page;
     const char *key_id; /* NULL lists the aliases of all keys */
+    struct op_context named;
 };
 
 static bool add_alias(void *arg, const char *alias, const char *key_id) {
@@ -51,7 +52,7 @@ static bool add_alias(void *arg, const char *alias, const char *key_id) {
         return false;
     }
     *entry = (struct part){.name = arena_strdup(context->arena, alias),
-                           .arn = kms_alias_arn(context, alias),
+                           .arn = kms_alias_arn(&walk->named, alias),
                            .key_id = arena_strdup(context->arena, key_id)};
     walk->page.name = entry->name;
     return !context->arena->failed;
@@ -66,6 +67,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         return code;
     }
     walk.key_id = key != NULL ? key->id : NULL;
+    walk.named = kms_as_named(context, in->key_id);
     code = kms_page_open(context, key != NULL ? key->id : "", in->limit, LIMIT_USUAL, in->marker,
                          sizeof(struct part), &walk.page);
     if (code != OK) {

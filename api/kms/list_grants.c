@@ -41,7 +41,9 @@ static bool add_grant(void *arg, const Redoubt__Grant *grant) {
     if (entry == NULL) {
         return false;
     }
-    walk->code = kms_show_grant(walk->page.context, walk->key_id, grant, entry);
+    struct op_context named = kms_as_named(walk->page.context, in->key_id);
+
+    walk->code = kms_show_grant(&named, walk->key_id, grant, entry);
     walk->page.name = entry->id;
     return walk->code == OK;
 }

@@ -54,7 +54,7 @@ static enum errc open_source(struct op_context *context, const struct in *in, st
     if (code != OK) {
         return code;
     }
-    out->source_key_id = kms_key_arn(context, key->id);
+    out->source_key_id = kms_named_arn(context, in, key->id);
     out->source_material_id = kms_material_id_of(context, key, in->ciphertext);
     return op_done(context);
 }
@@ -74,7 +74,9 @@ static enum errc seal(struct op_context *there, const struct in *in, const struc
     if (code != OK) {
         return code;
     }
-    out->key_id = kms_key_arn(there, key->id);
+    struct op_context named = kms_as_named(there, in->key_id);
+
+    out->key_id = kms_key_arn(&named, key->id);
     out->material_id = kms_current_material_id(there, key);
     return op_done(there);
 }

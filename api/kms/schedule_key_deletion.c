@@ -68,7 +68,7 @@ static enum errc reply(struct op_context *context, const void *in, const Redoubt
                        void *out_any) {
     struct out *out = out_any;
 
-    out->key_id = kms_key_arn(context, result->key->id);
+    out->key_id = kms_named_arn(context, in, result->key->id);
     out->deletion = op_time(result->key->has_deletion_ms, result->key->deletion_ms);
     out->state = result->key->has_deletion_ms ? "PendingDeletion" : "PendingReplicaDeletion";
     out->days = (struct opt_int){.present = true, .value = window(in)};

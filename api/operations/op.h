@@ -104,7 +104,7 @@ struct op_context {
     struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct op_administration administration;
     int64_t now_ms;
-    bool is_early;   /* `now_ms` is ahead of the region's clock: do not expire versions */
+    bool is_early;   /* the region's clock does not confirm `now_ms`: do not expire versions */
     struct err *err; /* fill on failure */
     /* The secret that the request names, as authorization loaded it. NULL if the request names no
      * secret, or the secret does not exist. */

@@ -4,7 +4,9 @@
 #include "base/limits.h"
 #include "model/stages.h"
 #include "state/commands/groups/group_changes.h"
+#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
+#include "storage/former_keys.h"
 #include "storage/groups/group_role.h"
 #include "storage/vault.h"
 
@@ -88,6 +90,24 @@ static enum errc add_group_links(struct writing *writing, const char *account) {
     return code;
 }
 
+/* Only the source can tell which key the secret's alias meant at that time. */
+static enum errc mark_former_keys(const struct writing *writing, const char *account) {
+    AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
+    const enum errc code = view_secret_keys(writing->source->view, account, writing->secret, &keys);
+
+    for (size_t i = 0; code == OK && i < writing->secret->n_versions; i++) {
+        Redoubt__Version *version = writing->secret->versions[i];
+        Redoubt__RegionalName former = REDOUBT__REGIONAL_NAME__INIT;
+
+        former.region = (char *)(uintptr_t)writing->source->region;
+        former.name = (char *)(uintptr_t)version_former_key(&keys, version);
+        if (former.name != NULL && version->former_key == NULL) {
+            version_set_former_key(version, &former);
+        }
+    }
+    return code;
+}
+
 static enum errc load(struct writing *writing, const char *account, const char *name) {
     const struct view *view = writing->source->view;
     enum errc code = view_secret(view, account, name, &writing->secret);
@@ -102,6 +122,7 @@ static enum errc load(struct writing *writing, const char *account, const char *
     if (code == OK && writing->secret->group != NULL) {
         code = add_group_links(writing, account);
     }
+    code = code == OK ? mark_former_keys(writing, account) : code;
     if (code != OK) {
         return code;
     }

@@ -71,6 +71,16 @@ bool plan_replace_key(struct plan *plan);
 Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,
                             const Redoubt__WireValue *value, uint8_t digest[DIGEST_SIZE]);
 
+/* Finds the key for a version that has a former key (storage/former_keys.h). *ret is borrowed, and
+ * is NULL if the version goes under the secret's key. Returns false, with a note in the row, if the
+ * secret's failover group could not keep the version under its former key. */
+bool plan_find_former_key(struct plan *plan, const Redoubt__Version *version, const char **ret);
+/* Works like plan_seal, but uses `key` from plan_find_former_key unless that is NULL. The result
+ * also borrows from `version`. */
+Redoubt__NewValue plan_seal_version(struct plan *plan, const Redoubt__Version *version,
+                                    const char *key, const char *version_id,
+                                    const Redoubt__WireValue *value, uint8_t digest[DIGEST_SIZE]);
+
 /* The regions to which a command adds replicas. */
 struct plan_targets {
     Redoubt__ReplicaTarget items[LIMIT_REPLICAS];

@@ -21,6 +21,8 @@ struct past_version {
     const Redoubt__WireValue *value; /* NULL if this request does not carry the value */
     char id[LIMIT_TOKEN + 1];        /* its id in the region; "" if it is not restored */
     bool is_there;                   /* the region has the version already */
+    bool lacks_key;                  /* its former key keeps it out of the failover group */
+    const char *key; /* its former key in the region, or NULL for the secret's key */
 };
 
 /* --- versions --- */
@@ -61,7 +63,9 @@ static void place_version(struct plan *plan, struct past_version *past) {
             past->is_there = version_find(plan->now, past->id) != NULL;
         }
     }
-    if (!past->is_there && past->value == NULL) {
+    past->lacks_key =
+        !past->is_there && past->value != NULL && !plan_find_former_key(plan, version, &past->key);
+    if (!past->is_there && (past->value == NULL || past->lacks_key)) {
         past->id[0] = '\0';
     }
 }
@@ -101,7 +105,8 @@ static void put_version(struct plan *plan, struct past_version *past) {
     char *labels[LIMIT_STAGES_MOST + 1];
     uint8_t digest[DIGEST_SIZE];
     Redoubt__SecretPut put = REDOUBT__SECRET_PUT__INIT;
-    Redoubt__NewValue value = plan_seal(plan, past->id, past->value, digest);
+    Redoubt__NewValue value =
+        plan_seal_version(plan, past->version, past->key, past->id, past->value, digest);
     struct err err;
 
     put.stages = labels;
@@ -425,7 +430,8 @@ static void create(struct plan *plan) {
     create.tags = plan->then->tags;
     create.n_tags = plan->then->n_tags;
     if (plan->current != NULL) {
-        value = plan_seal(plan, plan->current->id, plan->current->value, digest);
+        value = plan_seal_version(plan, plan->current->version, plan->current->key,
+                                  plan->current->id, plan->current->value, digest);
         create.value = &value;
         create.token = value.version_id;
         plan->current->is_there = true;
@@ -491,6 +497,10 @@ static void restore_all(struct plan *plan) {
     }
     place_versions(plan);
     if (plan->code != OK) {
+        return;
+    }
+    if (plan->current != NULL && plan->current->lacks_key) {
+        plan->row->outcome = RESTORE_REFUSED;
         return;
     }
     if (lacks_current(plan)) {

@@ -203,8 +203,9 @@ static enum errc report(struct op_context *context, const void *in, struct op_co
     const int64_t issued_ms = context->certificate->not_before_ms + MACHINE_BACKDATE_MS;
     const int64_t tenth_ms = entry->machine->lifetime_seconds * 100LL;
 
-    if (issued_ms <
-        entry->machine->renewed_ms + (tenth_ms < REPORT_PAUSE_MS ? tenth_ms : REPORT_PAUSE_MS)) {
+    if (entry->machine->renewed_ms <= context->now_ms + LIMIT_FUTURE_MS &&
+        issued_ms < entry->machine->renewed_ms +
+                        (tenth_ms < REPORT_PAUSE_MS ? tenth_ms : REPORT_PAUSE_MS)) {
         return err_set(context->err, ERR_VALIDATION,
                        "A renewal at about this time, or a later one, has been recorded already.");
     }

@@ -2,11 +2,13 @@
 
 #include "api/access/page_token.h"
 #include "api/secretsmanager/op_group.h"
+#include "model/levels.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* The scan for one page. It runs in time slices ("turns"), so its state lives in the arena. */
 struct walk {
@@ -14,6 +16,7 @@ struct walk {
     struct list_page page;
     const char *query;
     struct list_cursor cursor;
+    bool is_by_seq;
     size_t shown;
     size_t arena_end; /* the page is full once arena->used reaches this value */
     bool is_full;
@@ -97,43 +100,69 @@ static bool walk_secret(void *arg, const Redoubt__Secret *secret, const char *pr
     return walk->code == OK;
 }
 
-static const char *query_text(struct op_context *context, const struct list_page *page) {
-    return arena_printf(context->arena, "order=%d,%s;deleted=%s;filters=%s", (int)page->order,
-                        page->descending ? "desc" : "asc",
-                        page->planned_deletion ? "shown" : "hidden", page->filters.text);
+/* Releases before level 12 list in other orders: by created_seq in place of the creation time, and
+ * with other ties between the secrets of groups. A list must end in the order in which it began,
+ * and the nodes of a region share their tokens during an upgrade. So:
+ *
+ * - A token of the present orders has the time and the rank in its name. A former one has no name.
+ * - The order of creation is the former one below level 12, and after a former token.
+ * - The former ties cannot be followed, so neither release accepts the other's token where they
+ *   could differ. */
+static enum errc choose_order(struct walk *walk, bool *ret_has_other_ties) {
+    struct op_context *context = walk->context;
+    const struct list_page *page = &walk->page;
+    const bool has_ties = page->order == LIST_BY_CHANGED || page->order == LIST_BY_ACCESSED;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    unsigned level = 0;
+    enum errc rc = view_level(context->view, &level);
+
+    rc = rc == OK && has_ties ? view_groups(context->view, &groups) : rc;
+    if (rc != OK) {
+        return err_default(context->err, rc);
+    }
+    const bool is_mixed = level < LEVEL_OF_LIST_ORDER;
+
+    *ret_has_other_ties = false;
+    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
+        *ret_has_other_ties =
+            *ret_has_other_ties || strcmp(groups->items[i]->config->account, context->account) == 0;
+    }
+    walk->is_by_seq = is_mixed && page->order == LIST_BY_CREATED;
+    walk->query =
+        arena_printf(context->arena, "order=%d,%s;deleted=%s;filters=%s%s", (int)page->order,
+                     page->descending ? "desc" : "asc", page->planned_deletion ? "shown" : "hidden",
+                     page->filters.text, is_mixed && *ret_has_other_ties ? ";ties=rank" : "");
+    return walk->query != NULL ? OK : op_no_memory(context);
 }
 
-/* The nodes of a region share their tokens during an upgrade. Release 0.3.0 knows no rank, and
- * expects no time in the order of creation. Both therefore travel in the name, which that release
- * ignores unless the list is ordered by name. */
 static enum errc seal_position(const struct walk *walk, const char **ret) {
     struct list_position at = walk->cursor.at;
 
-    if (walk->page.order != LIST_BY_NAME) {
+    if (walk->page.order != LIST_BY_NAME && !walk->is_by_seq) {
         (void)snprintf(at.name, sizeof(at.name), "%" PRIx64 " %" PRIx64, (uint64_t)at.when,
                        at.rank);
-        at.when = walk->page.order != LIST_BY_CREATED ? at.when : 0;
     }
+    at.when = walk->page.order != LIST_BY_CREATED ? at.when : 0;
     return page_token_seal(walk->context, walk->page.operation, walk->query, &at, ret);
 }
 
-static enum errc open_position(struct walk *walk, const char *next_token) {
+static enum errc open_position(struct walk *walk, const char *next_token, bool has_other_ties) {
     struct op_context *context = walk->context;
     struct list_position *at = &walk->cursor.at;
-    enum errc rc = page_token_open(context, walk->page.operation, walk->query, next_token, at);
+    const enum errc rc =
+        page_token_open(context, walk->page.operation, walk->query, next_token, at);
+    char *rest = NULL;
 
     if (rc != OK || walk->page.order == LIST_BY_NAME) {
         return rc;
     }
-    if (at->name[0] != '\0') {
-        char *rest = NULL;
-
-        at->when = (int64_t)strtoull(at->name, &rest, 16);
-        at->rank = strtoull(rest, NULL, 16);
-    } else if (walk->page.order == LIST_BY_CREATED) {
-        rc = view_list_date_position(context->view, context->account, at);
+    walk->is_by_seq = at->name[0] == '\0' && walk->page.order == LIST_BY_CREATED;
+    if (at->name[0] == '\0') {
+        return has_other_ties ? err_default(context->err, ERR_INVALID_NEXT_TOKEN) : OK;
     }
-    return rc == OK ? OK : err_default(context->err, rc);
+    at->when = (int64_t)strtoull(at->name, &rest, 16);
+    at->rank = strtoull(rest, NULL, 16);
+    return OK;
 }
 
 static enum errc finish(struct walk *walk) {
@@ -159,6 +188,7 @@ static enum errc take_turn(struct op_context *context, void *arg) {
     const struct list_query query = {
         .order = page->order,
         .descending = page->descending,
+        .is_by_seq = walk->is_by_seq,
         .with_scheduled = page->planned_deletion,
         .filters = page->filters.items,
         .n_filters = page->filters.n,
@@ -185,17 +215,17 @@ static enum errc take_turn(struct op_context *context, void *arg) {
 enum errc list_page_walk(struct op_context *context, const struct list_page *page,
                          const char *next_token) {
     struct walk *walk = arena_alloc(context->arena, sizeof(*walk));
-    const char *query = query_text(context, page);
+    bool has_other_ties = false;
 
-    if (walk == NULL || query == NULL) {
+    if (walk == NULL) {
         return op_no_memory(context);
     }
     *walk = (struct walk){.context = context,
                           .page = *page,
-                          .query = query,
                           .arena_end = context->arena->used + LIMIT_LIST_BYTES,
                           .began_ms = world_mono_ms(context->world)};
-    const enum errc rc = next_token != NULL ? open_position(walk, next_token) : OK;
+    enum errc rc = choose_order(walk, &has_other_ties);
 
+    rc = rc == OK && next_token != NULL ? open_position(walk, next_token, has_other_ties) : rc;
     return rc == OK ? take_turn(context, walk) : rc;
 }

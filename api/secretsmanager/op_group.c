@@ -103,7 +103,8 @@ static void draft_set_key(struct draft *draft, const char *region, const char *k
 static enum errc draft_name_key(struct draft *draft, struct op_context *context,
                                 const Redoubt__Group *group, const char *name) {
     AUTO(key_release) Redoubt__Key *key = NULL;
-    const enum errc rc = view_owned_key(context->view, group, name, &key);
+    unsigned level = 0;
+    enum errc rc = view_owned_key(context->view, group, name, &key);
     const char *service = key != NULL ? strstr(name, ":kms:") : NULL;
     const char *at = service != NULL ? service + strlen(":kms:") : NULL;
     const char *region = at != NULL ? arena_strndup(context->arena, at, strcspn(at, ":")) : NULL;
@@ -116,6 +117,13 @@ static enum errc draft_name_key(struct draft *draft, struct op_context *context,
                        name, group->config->name);
     }
     draft->grouped.key_id = key != NULL ? arena_strdup(context->arena, key->id) : NULL;
+    /* group_change_key makes the same change to the record. */
+    rc = rc == OK && key != NULL ? view_level(context->view, &level) : rc;
+    for (size_t i = 0; level >= LEVEL_OF_UNIFIED_KEYS && i < draft->grouped.n_replicas; i++) {
+        if (group_find_member(group->config, draft->items[i].region) != NULL) {
+            draft->items[i].kms_key_id = NULL;
+        }
+    }
     return rc == OK ? op_done(context) : err_default(context->err, rc);
 }
 

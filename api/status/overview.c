@@ -24,6 +24,8 @@ static const struct json_member node_checks_members[] = {
     {"reported", MEMBER_FLAG, AT(is_there)},
     {"not_ready", MEMBER_TEXT, AT(not_ready)},
     {"disk_reserve", MEMBER_COUNT, AT(disk_reserve)},
+    {"disk_lacks_inodes", MEMBER_FLAG, AT(lacks_inodes)},
+    {"disk_free_inodes", MEMBER_POSITIVE, AT(free_inodes)},
     {"disk_emergency_bytes", MEMBER_COUNT, AT(emergency_bytes)},
     {"disk_emergency_target", MEMBER_COUNT, AT(emergency_target)},
     {"store_errors", MEMBER_COUNT, AT(store_errors)},

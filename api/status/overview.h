@@ -28,8 +28,10 @@ struct overview_node_checks {
     bool is_there;                /* false if the node did not report */
     char not_ready[OVERVIEW_WHY]; /* the reason that /readyz gives; "" if the node is ready */
     uint64_t disk_reserve;        /* writes stop when fewer bytes than this are free */
-    uint64_t emergency_bytes;     /* set aside in case the disk fills (server/disk_reserve.h) */
-    uint64_t emergency_target;    /* the intended size of `emergency_bytes` */
+    bool lacks_inodes;            /* only `free_inodes` more files fit on the disk */
+    int64_t free_inodes;
+    uint64_t emergency_bytes;  /* set aside in case the disk fills (server/disk_reserve.h) */
+    uint64_t emergency_target; /* the intended size of `emergency_bytes` */
     uint64_t store_errors;
     bool is_stuck, is_damaged, is_disk_slow;
     bool is_store_unchecked;     /* the store is large, and its first check has not ended yet */

@@ -4,6 +4,7 @@
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
 #include "api/status/telemetry.h"
+#include "base/disk_space.h"
 #include "base/metrics.h"
 #include "net/cloud_address.h"
 
@@ -60,6 +61,10 @@ void overview_node_checks_read(const struct service *service, const struct node_
     engine_metrics(service->engine, &store);
     (void)snprintf(ret->not_ready, sizeof(ret->not_ready), "%s", reason != NULL ? reason : "");
     ret->disk_reserve = status->disk_reserve;
+    const uint64_t inodes = service->data != NULL ? disk_free_inodes(service->data) : UINT64_MAX;
+
+    ret->lacks_inodes = inodes < LIMIT_DISK_INODES_LOW;
+    ret->free_inodes = ret->lacks_inodes ? (int64_t)inodes : 0;
     ret->emergency_bytes = (uint64_t)metric_now(METRIC_DISK_HELD, 0);
     ret->emergency_target = (uint64_t)metric_now(METRIC_DISK_HELD_TARGET, 0);
     ret->store_errors = store.errors;

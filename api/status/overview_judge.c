@@ -140,6 +140,14 @@ static void judge_certificate(struct judge *judge, const struct overview_node *n
 static void judge_disk(struct judge *judge, const struct overview_node *node) {
     const uint64_t held = node->checks.emergency_bytes, target = node->checks.emergency_target;
 
+    if (node->checks.lacks_inodes) {
+        REPORT(judge, node->is_disk_full ? PROBLEM_DISK_FULL : PROBLEM_DISK_LOW,
+               "The disk has inodes for only %" PRId64 " more files%s.", node->checks.free_inodes,
+               node->is_disk_full ? ", so the node accepts no writes" : "");
+        ADVISE(judge, "Delete other files from the disk that holds the node's data folder. `df -i` "
+                      "shows its inodes.");
+        return;
+    }
     if (node->is_disk_full) {
         REPORT(judge, PROBLEM_DISK_FULL, "The disk is full, so the node accepts no writes.");
     } else if (held < target) {

@@ -7,6 +7,7 @@
 #include "api/status/backup_report.h"
 #include "api/status/census.h"
 #include "api/status/group_summary.h"
+#include "base/disk_space.h"
 #include "base/log.h"
 #include "base/node_id.h"
 #include "crypto/tls/tls.h"
@@ -223,6 +224,7 @@ static void collect(void *arg) {
     metric_unset(METRIC_DISK_FREE);
     if (disk.free_bytes != UINT64_MAX) {
         metric_set(METRIC_DISK_FREE, (int64_t)disk.free_bytes);
+        metric_set(METRIC_DISK_INODES, (int64_t)disk_free_inodes(telemetry->data));
         metric_set(METRIC_DISK_SIZE, (int64_t)disk.size_bytes);
     }
     metric_unset(METRIC_CERTIFICATE_EXPIRY);

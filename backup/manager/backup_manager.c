@@ -30,6 +30,7 @@ enum errc manager_open(struct backup_manager *manager, const char *target, struc
     const struct repository_options options = {
         .target = {.place = target,
                    .credentials = manager->options.credentials,
+                   .is_keys_only = manager->options.is_keys_only,
                    .is_cancelled = &ticker->is_stopping,
                    .uses_worker = manager->options.uses_worker},
         .region = manager->options.region,
@@ -262,7 +263,8 @@ static void read_log_status(struct backup_manager *manager, struct backup_status
     struct node_status node = {.applied = 0};
 
     node_status(manager->options.node, &node);
-    ret->entries = node.applied > ret->sent ? node.applied - ret->sent : 0;
+    ret->entries =
+        node.applied > ret->sent && node.applied > manager->quiet ? node.applied - ret->sent : 0;
     ret->lag_ms = UINT64_MAX;
     if (ret->entries == 0 && ret->series[0] != '\0' && strcmp(ret->series, manager->base) == 0) {
         ret->lag_ms = 0;

@@ -27,6 +27,7 @@ struct backup_manager_options {
     uint64_t disk_reserve;              /* bytes that must stay free in `data` */
     const char *target;                 /* NULL: backups are taken only on request */
     const char *credentials;            /* path of the S3 credentials; NULL: use the environment */
+    bool is_keys_only;                  /* a stored setting names `credentials` */
     bool uses_worker;                   /* access a folder target through a child process */
     struct root_key_manager *root_keys; /* seals the root keys to `recovery_key` */
     const char *recovery_key;           /* path of the public key, or NULL */

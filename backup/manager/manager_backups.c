@@ -208,15 +208,16 @@ static bool read_series(struct backup_manager *manager, char ret[NUMBERED_NAME])
 }
 
 /* Deletes expired backups, except those taken at or after `horizon_ms` (see find_horizon). Deletes
- * nothing while this node's clock is ahead of the region's clock, because backups would then expire
- * too early. */
+ * nothing while this node's clock is ahead of the region's clock, or while that clock is doubted,
+ * because backups would then expire too early. */
 static enum errc remove_old(struct backup_manager *manager, struct err *err) {
     const int64_t now_ms = manager_date_now(manager);
     int64_t from_ms = now_ms - (int64_t)manager->options.keep_ms;
     struct retained retained;
     enum errc code;
 
-    if (manager->options.clock != NULL && !region_clock_reaches(manager->options.clock, now_ms)) {
+    if (manager->options.clock != NULL &&
+        !region_clock_may_remove(manager->options.clock, now_ms)) {
         return OK;
     }
     from_ms = from_ms < manager->backups.horizon_ms ? from_ms : manager->backups.horizon_ms;

@@ -67,7 +67,14 @@ static enum errc take_into(struct backup_manager *manager, struct repository *re
         code = archive_find_series(repository, manager->options.engine, series, err);
     }
     options.series = series[0] != '\0' ? series : NULL;
-    return code == OK ? backup_take(&options, ret, err) : code;
+    manager_lock(manager);
+    manager->haste = LOG_BACKUP_RUNS;
+    manager_unlock(manager);
+    code = code == OK ? backup_take(&options, ret, err) : code;
+    manager_lock(manager);
+    manager->haste = LOG_BACKUP_ENDED;
+    manager_unlock(manager);
+    return code;
 }
 
 /* A target named with --to may hold damaged copies of the sealed root keys, so this function writes

@@ -123,6 +123,7 @@ static void hold_log(struct backup_manager *manager) {
 static void try_target(struct backup_manager *manager) {
     const struct target_options options = {.place = manager->options.target,
                                            .credentials = manager->options.credentials,
+                                           .is_keys_only = manager->options.is_keys_only,
                                            .is_cancelled = &manager->log_ticker.is_stopping,
                                            .uses_worker = manager->options.uses_worker};
     char folder[LIMIT_REGION_NAME + 2];
@@ -168,7 +169,7 @@ static void rest(struct backup_manager *manager) {
     manager_lock(manager);
     manager->status.leads = false;
     manager->status.series[0] = '\0';
-    manager->safe_ms = 0;
+    manager->safe_ms = manager->quiet = 0;
     manager_unlock(manager);
 }
 
@@ -247,7 +248,22 @@ static enum errc send(struct backup_manager *manager, bool is_broken, struct err
         keep_roots(manager);
         manager_share_keys(manager);
     }
-    return code == OK ? archive_send(manager->log.archive, err) : code;
+    if (code != OK) {
+        return code;
+    }
+    uint64_t quiet = 0;
+
+    manager_lock(manager);
+    const bool is_urgent = manager->haste != LOG_MAY_WAIT;
+
+    manager->haste = manager->haste == LOG_BACKUP_ENDED ? LOG_MAY_WAIT : manager->haste;
+    manager_unlock(manager);
+    const bool waits = !is_urgent && archive_may_wait(manager->log.archive, &quiet);
+
+    manager_lock(manager);
+    manager->quiet = waits ? quiet : 0;
+    manager_unlock(manager);
+    return waits ? OK : archive_send(manager->log.archive, err);
 }
 
 uint64_t manager_send_log(void *arg) {

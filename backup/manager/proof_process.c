@@ -21,6 +21,7 @@ struct request {
     char region[LIMIT_REGION_NAME + 1];
     char target[LIMIT_BACKUP_TARGET];
     char credentials[PATH_MAX];
+    bool is_keys_only;
     char scratch[PATH_MAX];
     char backup[NUMBERED_NAME];
     struct proxy_settings proxy;
@@ -51,6 +52,7 @@ static enum errc fill_request(const struct backup_manager_options *options,
         !copy_text(ret->backup, sizeof(ret->backup), verify->backup)) {
         return err_set(err, ERR_IO, "the backup target or the path of its credentials is too long");
     }
+    ret->is_keys_only = options->is_keys_only;
     ret->proxy = *proxy_settings();
     return keyring_export(verify->keyring, &ret->keys) == OK ? OK : err_default(err, ERR_SEALED);
 }
@@ -108,7 +110,8 @@ static enum errc verify_request(struct request *request, struct proof *ret, stru
     struct keyring *keyring = keyring_new_sealed(request->region, world_system());
     const struct repository_options source = {
         .target = {.place = request->target,
-                   .credentials = request->credentials[0] != '\0' ? request->credentials : NULL},
+                   .credentials = request->credentials[0] != '\0' ? request->credentials : NULL,
+                   .is_keys_only = request->is_keys_only},
         .region = request->region,
         .keyring = keyring,
         .world = world_system(),

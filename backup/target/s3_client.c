@@ -20,6 +20,7 @@ struct s3_client {
     struct s3_place place;
     struct buf ca;     /* the content of the file place.ca */
     char *credentials; /* owned path of the credentials file; "": use the environment */
+    bool is_keys_only;
     const atomic_bool *is_cancelled; /* borrowed; may be NULL */
     CURL *easy;                      /* owned */
     CURLM *connections;              /* owned; keeps the connection open between calls */
@@ -45,11 +46,13 @@ static enum errc set_up(struct s3_client *client, const struct target_options *o
     enum errc code = s3_place_read(options->place, &client->place, err);
 
     if (code == OK) {
-        code = s3_key_check(options->credentials, &client->place, err);
+        code = s3_key_check((struct s3_key_file){options->credentials, options->is_keys_only},
+                            &client->place, err);
     }
     if (code != OK) {
         return code;
     }
+    client->is_keys_only = options->is_keys_only;
     client->is_cancelled = options->is_cancelled;
     client->credentials = strdup(options->credentials != NULL ? options->credentials : "");
     if (curl_library_setup() == CURLE_OK) {
@@ -246,8 +249,8 @@ static enum errc try_once(struct s3_client *client, const struct s3_call *call, 
     struct aws_key key;
     CURLcode curl_code;
     struct err reason;
-    enum errc code =
-        s3_key_read(client->credentials, &client->place, client->is_cancelled, &key, &reason);
+    enum errc code = s3_key_read((struct s3_key_file){client->credentials, client->is_keys_only},
+                                 &client->place, client->is_cancelled, &key, &reason);
 
     *ret_passes = code == ERR_UNAVAILABLE;
     if (code != OK) {

@@ -15,16 +15,18 @@ static struct {
     size_t n;
     struct shared_key {
         char path[PATH_MAX];
+        bool is_keys_only;
         struct s3_place place;
         struct aws_credentials *credentials;
     } each[SHARED_MAX];
 } shared = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-static struct credential_options options_of(const char *path, const struct s3_place *place) {
-    const bool has_file = path != NULL && path[0] != '\0';
+static struct credential_options options_of(struct s3_key_file file, const struct s3_place *place) {
+    const bool has_file = file.path != NULL && file.path[0] != '\0';
 
     return (struct credential_options){
-        .choice = {.credentials = has_file ? path : NULL, .is_own_file = has_file},
+        .choice = {.credentials = has_file ? file.path : NULL, .is_own_file = has_file},
+        .is_keys_only = has_file && file.is_keys_only,
         .endpoint = place->url,
         .region = place->region,
         .ca = place->ca[0] != '\0' ? place->ca : NULL};
@@ -46,8 +48,8 @@ static enum errc explain(const struct credential_options *options, enum errc cod
                          "or set AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN");
 }
 
-enum errc s3_key_check(const char *path, const struct s3_place *place, struct err *err) {
-    const struct credential_options options = options_of(path, place);
+enum errc s3_key_check(struct s3_key_file file, const struct s3_place *place, struct err *err) {
+    const struct credential_options options = options_of(file, place);
 
     return explain(&options, credential_fetch_check(&options, err), err);
 }
@@ -65,11 +67,15 @@ static struct aws_credentials *find_shared(const char *path, const struct s3_pla
 
     CHECK(pthread_mutex_lock(&shared.lock) == 0);
     for (size_t i = 0; found == NULL && i < shared.n; i++) {
-        found = is_for(&shared.each[i], path, place) ? shared.each[i].credentials : NULL;
+        found = is_for(&shared.each[i], path, place) &&
+                        shared.each[i].is_keys_only == options->is_keys_only
+                    ? shared.each[i].credentials
+                    : NULL;
     }
     if (found == NULL && shared.n < SHARED_MAX) {
         struct shared_key *entry = &shared.each[shared.n];
         (void)snprintf(entry->path, sizeof(entry->path), "%s", path);
+        entry->is_keys_only = options->is_keys_only;
         entry->place = *place;
         found = entry->credentials = aws_credentials_new(options, true);
         shared.n += found != NULL ? 1 : 0;
@@ -78,10 +84,11 @@ static struct aws_credentials *find_shared(const char *path, const struct s3_pla
     return found;
 }
 
-enum errc s3_key_read(const char *path, const struct s3_place *place,
+enum errc s3_key_read(struct s3_key_file file, const struct s3_place *place,
                       const atomic_bool *is_cancelled, struct aws_key *ret, struct err *err) {
-    const struct credential_options options = options_of(path, place);
-    struct aws_credentials *credentials = find_shared(path != NULL ? path : "", place, &options);
+    const struct credential_options options = options_of(file, place);
+    struct aws_credentials *credentials =
+        find_shared(file.path != NULL ? file.path : "", place, &options);
     struct aws_credentials *unshared = NULL;
     enum errc code;
 

@@ -11,12 +11,18 @@
 #include "backup/target/s3_place.h"
 #include "net/aws/aws_key.h"
 
+struct s3_key_file {
+    const char *path;
+    bool is_keys_only; /* net/aws/credential_fetch.h explains it */
+};
+
 /* Checks that a source of keys is configured, without running a program or using the network.
  * Returns ERR_INVALID_PARAMETER or ERR_IO. */
-MUSTCHECK enum errc s3_key_check(const char *path, const struct s3_place *place, struct err *err);
+MUSTCHECK enum errc s3_key_check(struct s3_key_file file, const struct s3_place *place,
+                                 struct err *err);
 /* Gets the access key, which may mean waiting for STS or a helper program. On success, call
  * aws_key_fini on *ret. Returns ERR_UNAVAILABLE if a later attempt may succeed. */
-MUSTCHECK enum errc s3_key_read(const char *path, const struct s3_place *place,
+MUSTCHECK enum errc s3_key_read(struct s3_key_file file, const struct s3_place *place,
                                 const atomic_bool *is_cancelled, struct aws_key *ret,
                                 struct err *err);
 

@@ -21,6 +21,7 @@ struct target_options {
     /* A folder, or s3://BUCKET[/PREFIX][?PARAMETERS] (s3_place.h). */
     const char *place;
     const char *credentials; /* path of the S3 credentials; NULL or "": use the environment */
+    bool is_keys_only;       /* a stored setting names `credentials` (net/aws/credential_fetch.h) */
     const atomic_bool *is_cancelled; /* borrowed; cancels blocking calls; may be NULL */
     bool must_exist;                 /* opening fails if the folder does not exist */
     bool uses_worker;                /* a folder is accessed by a child process (folder_worker.h) */

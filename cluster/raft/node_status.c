@@ -41,7 +41,10 @@ void node_disk_check(struct node *node) {
     }
     node->disk_looked_ms = node_now(node);
     node->disk_free = (uint64_t)fs.f_bavail * fs.f_frsize;
-    is_full = node->disk_free < (was_full ? needed / 100 * DISK_RESUME_PERCENT : needed);
+    const uint64_t inodes = disk_free_inodes(node->data);
+
+    is_full = node->disk_free < (was_full ? needed / 100 * DISK_RESUME_PERCENT : needed) ||
+              inodes < LIMIT_DISK_INODES * (was_full ? DISK_RESUME_PERCENT : 100U) / 100;
     if (is_full == was_full) {
         return;
     }
@@ -49,10 +52,13 @@ void node_disk_check(struct node *node) {
     core_set_room(node->core, !is_full);
     if (is_full) {
         char mount[PATH_MAX];
-        LOG_ERROR("node.disk_full", F_U64("free_bytes", node->disk_free),
-                  F_U64("reserve_bytes", needed),
-                  F_STR("disk", disk_mount_point(node->data, mount)),
-                  F_STR("detail", "writes are refused until disk space is freed"));
+        LOG_ERROR(
+            "node.disk_full", F_U64("free_bytes", node->disk_free), F_U64("reserve_bytes", needed),
+            F_STR("disk", disk_mount_point(node->data, mount)),
+            F_STR("detail",
+                  inodes < LIMIT_DISK_INODES
+                      ? "the disk has no inodes left, so writes are refused until files are deleted"
+                      : "writes are refused until disk space is freed"));
     } else {
         LOG_INFO("node.disk_room", F_U64("free_bytes", node->disk_free));
     }

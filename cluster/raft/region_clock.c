@@ -21,9 +21,10 @@ struct region_clock {
     const struct world *world;
     bool is_shared;                  /* all nodes read one shifted clock, which is believed */
     _Atomic int64_t region_ahead_ms; /* as it was last asked for; UNKNOWN: never */
-    pthread_mutex_t lock;            /* of the next two */
-    int64_t least_ahead_ms[2];       /* of the wall clock, in this period and the one before */
-    uint64_t period_ms;              /* when this one began */
+    atomic_bool is_believed;
+    pthread_mutex_t lock;      /* of the next two */
+    int64_t least_ahead_ms[2]; /* of the wall clock, in this period and the one before */
+    uint64_t period_ms;        /* when this one began */
     /* The asking thread's. */
     struct mailbox *back; /* calls with their answers */
     bool is_apart;        /* and the log has it */
@@ -112,6 +113,15 @@ bool region_clock_reaches(const struct region_clock *clock, int64_t date_ms) {
         return clock->is_shared && date_ms <= world_wall_ms(clock->world) + LIMIT_CLOCK_APART_MS;
     }
     return date_ms <= (int64_t)world_mono_ms(clock->world) + ahead_ms + LIMIT_CLOCK_APART_MS;
+}
+
+bool region_clock_may_remove(const struct region_clock *clock, int64_t date_ms) {
+    return (clock->is_shared || atomic_load(&clock->is_believed)) &&
+           region_clock_reaches(clock, date_ms);
+}
+
+void region_clock_allow_removals(struct region_clock *clock, bool is_believed) {
+    atomic_store(&clock->is_believed, is_believed);
 }
 
 /* ---- The others' ---- */

@@ -33,9 +33,13 @@ int64_t region_clock_own_ms(struct region_clock *clock);
  * was when it was last asked for. A leader whose clock is days behind would else date the end of a
  * recovery window into the past. Any thread, cheap. */
 int64_t region_clock_date_ms(const struct region_clock *clock);
-/* Whether the region's time has reached this date, or nearly so: else nothing may be removed by it.
- * Any thread, cheap. */
+/* Returns true if the region's time has reached this date, or nearly so. Any thread, cheap. */
 bool region_clock_reaches(const struct region_clock *clock, int64_t date_ms);
+/* Guards everything that cannot be undone and that depends on a date. Returns true if the region's
+ * time has reached the date, and is not doubted. Any thread, cheap. */
+bool region_clock_may_remove(const struct region_clock *clock, int64_t date_ms);
+/* The asking thread reports whether it believes the latest time. Until then, it is doubted. */
+void region_clock_allow_removals(struct region_clock *clock, bool is_believed);
 
 /* POST /v1/clock of the peer listener: no body; the answer's are these bytes, the time big-endian.
  */

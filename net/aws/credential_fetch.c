@@ -141,6 +141,20 @@ static bool uses_sts(const struct fetching *fetching) {
            fetching->chain.login_session != NULL || fetching->options->role != NULL;
 }
 
+static enum errc check_keys_only(const struct fetching *fetching, struct err *err) {
+    const struct credential_chain *chain = &fetching->chain;
+    const char *member = chain->command != NULL         ? "credential_process"
+                         : chain->token_file != NULL    ? "web_identity_token_file"
+                         : chain->login_session != NULL ? "login_session"
+                                                        : NULL;
+
+    return member == NULL ? OK
+                          : err_set(err, ERR_INVALID_PARAMETER,
+                                    "%.900s has %s, which a file that a stored setting names may "
+                                    "not have. Name the file in each node's own configuration",
+                                    fetching->options->choice.credentials, member);
+}
+
 /* The caller must call credential_chain_fini on `fetching->chain`, even after an error. */
 static enum errc plan(struct fetching *fetching, struct err *err) {
     const struct credential_options *options = fetching->options;
@@ -148,6 +162,9 @@ static enum errc plan(struct fetching *fetching, struct err *err) {
                                            options->is_for_redoubt && !is_aws(options->endpoint),
                                            &fetching->chain, err);
 
+    if (code == OK && options->is_keys_only) {
+        code = check_keys_only(fetching, err);
+    }
     if (code != OK || !uses_sts(fetching)) {
         return code;
     }

@@ -25,6 +25,9 @@ struct credential_options {
     const char *source_name;
     bool was_refused;    /* a server has refused the last key, so a cached login is refreshed */
     bool is_for_redoubt; /* an enrolled machine's identity may be used */
+    /* Somebody other than the machine's owner has chosen the profile's file. It may then neither
+     * run a program nor send the content of another file. */
+    bool is_keys_only;
     unsigned timeout_ms; /* for each request; 0 selects the default */
 };
 

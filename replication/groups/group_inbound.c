@@ -2,6 +2,7 @@
 
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
+#include "storage/former_keys.h"
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_role.h"
 #include "storage/kms_regions.h"
@@ -153,6 +154,14 @@ enum errc group_inbound_awaits_mapping(const struct view *view, const Redoubt__W
     return code;
 }
 
+/* The result is borrowed, and NULL if neither the message nor this region has a configuration. */
+static const Redoubt__GroupConfig *config_of(const Redoubt__WireBatch *batch,
+                                             const Redoubt__Groups *groups) {
+    const Redoubt__Group *group = groups_find_id(groups, batch->group->id);
+
+    return batch->group->config != NULL || group == NULL ? batch->group->config : group->config;
+}
+
 static enum errc find_name(const struct view *view, const Redoubt__WireBatch *batch,
                            const Redoubt__WireItem *item, const Redoubt__Secret *local,
                            char **ret) {
@@ -164,10 +173,8 @@ static enum errc find_name(const struct view *view, const Redoubt__WireBatch *ba
                                 item->n_key_hints <= LIMIT_GROUP_KEY_HINTS ? item->n_key_hints : 0};
     const char *name = NULL;
     enum errc code = view_groups(view, &groups);
-    const Redoubt__Group *group = groups_find_id(groups, batch->group->id);
 
-    search.config =
-        batch->group->config != NULL || group == NULL ? batch->group->config : group->config;
+    search.config = config_of(batch, groups);
     if (code == OK && item->secret->group->key != NULL) {
         code = group_inbound_awaits_mapping(view, batch, item, &search.awaits_mapping);
     }
@@ -206,4 +213,41 @@ enum errc group_inbound_key(const struct view *view, const Redoubt__WireBatch *b
     /* Another account's key is used only if a caller in this region was authorized for it. */
     return is_kept ? vault_resolve_any_key(view, item->account, *ret_name, ret_id, err)
                    : vault_resolve_key(view, item->account, *ret_name, ret_id, err);
+}
+
+/* A name that this region lacks does not end the search, because no caller can give an old version
+ * another key. A mapping must therefore be able to replace a key that a rebuilt region has lost. */
+enum errc group_inbound_former_key(const struct view *view, const Redoubt__WireBatch *batch,
+                                   const Redoubt__WireItem *item, const Redoubt__WireValue *value,
+                                   char **ret_id) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const Redoubt__Grouped former = grouped_under_former_key(
+        item->secret->group, version_find(item->secret, value->version_id));
+    const char *from = item->sealer != NULL ? item->sealer : batch->from_region;
+    const char *region = batch->to_region, *name = NULL;
+    bool awaits_mapping = false;
+    struct err unused;
+    enum errc code = view_groups(view, &groups);
+    const Redoubt__GroupConfig *config = config_of(batch, groups);
+
+    code = code == OK ? group_inbound_awaits_mapping(view, batch, item, &awaits_mapping) : code;
+    if (code != OK || config == NULL) {
+        return code != OK ? code : ERR_INVALID_PARAMETER;
+    }
+    if (group_key_in(config, &former, region, &name) &&
+        (name == NULL ||
+         (has_key(view, item->account, name) &&
+          !(awaits_mapping && is_alias(name) && group_key_is_implied(&former, region, name))))) {
+        return vault_resolve_key(view, item->account, name, ret_id, &unused);
+    }
+    for (size_t i = 0; i < value->n_key_hints && i < LIMIT_GROUP_KEY_HINTS; i++) {
+        const char *hint = value->key_hints[i];
+
+        name = kms_key_or_default(group_key_mapped(config, from, hint, region));
+        name = name == NULL && kms_id_is_multi_region(hint) ? hint : name;
+        if (name != NULL && has_key(view, item->account, name)) {
+            return vault_resolve_key(view, item->account, name, ret_id, &unused);
+        }
+    }
+    return ERR_ACCESS_DENIED;
 }

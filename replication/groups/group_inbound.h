@@ -16,6 +16,14 @@ MUSTCHECK enum errc group_inbound_key(const struct view *view, const Redoubt__Wi
                                       const Redoubt__WireItem *item, char **ret_name, char **ret_id,
                                       struct err *err);
 
+/* Finds this region's counterpart of a version's former key, for a value of the item that lists no
+ * key. The caller frees *ret_id. Returns ERR_ACCESS_DENIED if an administrator has to map the key,
+ * and ERR_RESOURCE_NOT_FOUND if the default key has to be created first. */
+MUSTCHECK enum errc group_inbound_former_key(const struct view *view,
+                                             const Redoubt__WireBatch *batch,
+                                             const Redoubt__WireItem *item,
+                                             const Redoubt__WireValue *value, char **ret_id);
+
 /* Sets *ret to true if this member has already refused the item's secret because it had no matching
  * KMS key. An administrator must then map a key with --map-key. */
 MUSTCHECK enum errc group_inbound_awaits_mapping(const struct view *view,

@@ -128,9 +128,8 @@ static enum errc find_stored(const struct value_destination *to, Redoubt__Sealed
     return view_value(to->view, place->account, place->name, place->version_id, ret);
 }
 
-/* Without a ciphertext of its own, this region stores one that no key decrypts. */
-static enum errc keep_destroyed(const struct value_destination *to, const char *key_id,
-                                Redoubt__Sealed **ret, uint8_t ret_digest[32]) {
+enum errc group_inbound_keep_destroyed(const struct value_destination *to, const char *key_id,
+                                       Redoubt__Sealed **ret, uint8_t ret_digest[32]) {
     static uint8_t zeros[KEYRING_KEY + KEYRING_OVERHEAD];
     Redoubt__Sealed empty = REDOUBT__SEALED__INIT;
 
@@ -157,7 +156,7 @@ enum errc group_inbound_seal(const struct value_destination *to, const Redoubt__
         return ERR_INVALID_PARAMETER;
     }
     if (value->is_destroyed) {
-        return keep_destroyed(to, value->key_ids[0], ret, ret_digest);
+        return group_inbound_keep_destroyed(to, value->key_ids[0], ret, ret_digest);
     }
     enum errc code = seal_once(to, n > 0 ? value->key_ids[0] : "", &plaintext, ret);
 

@@ -31,5 +31,10 @@ struct value_destination {
 MUSTCHECK enum errc group_inbound_seal(const struct value_destination *to,
                                        const Redoubt__WireValue *value, Redoubt__Sealed **ret,
                                        uint8_t ret_digest[32]);
+/* Returns this region's own ciphertext of a value whose key `key_id` has been deleted. If there is
+ * none, it returns one that no key decrypts. The caller frees *ret. */
+MUSTCHECK enum errc group_inbound_keep_destroyed(const struct value_destination *to,
+                                                 const char *key_id, Redoubt__Sealed **ret,
+                                                 uint8_t ret_digest[32]);
 
 #endif

@@ -88,11 +88,16 @@ static enum errc open_value(struct writer *writer, const Redoubt__Secret *secret
     }
     redoubt__wire_value__init(wire);
     *plaintext = (struct secret){.data = NULL};
-    if (message->group->config->owns_keys) {
+    const bool is_former = version->former_key != NULL;
+
+    if (is_former) {
+        code = page_keys_fill_former(&writer->keys, sealed, wire);
+    } else if (message->group->config->owns_keys) {
         code = page_keys_fill_value(&writer->keys, secret, sealed, wire);
     }
     if (code == OK && !wire->is_destroyed) {
-        code = vault_open_copy(message->keyring, message->view, &place, sealed, plaintext);
+        code = (is_former ? vault_open_former : vault_open_copy)(message->keyring, message->view,
+                                                                 &place, sealed, plaintext);
     }
     if (code != OK) {
         return code;
@@ -174,7 +179,8 @@ static void abridge(const struct writer *writer, Redoubt__WireItem *item, uint64
     }
     for (; n < secret->n_versions; n++) {
         const Redoubt__Version *version = secret->versions[n];
-        if (version->n_stages > 0 || !version->has_kind || version->group_stamp > known) {
+        if (version->n_stages > 0 || !version->has_kind || version->group_stamp > known ||
+            version->former_key != NULL) {
             break;
         }
         hashes[n] = group_version_hash(version);
@@ -210,6 +216,7 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
     for (size_t i = 0; code == OK && i < secret->n_versions; i++) {
         const Redoubt__Version *version = secret->versions[i];
         fields.versions[i].has_group_stamp = version->has_group_stamp;
+        fields.versions[i].former_key = version->former_key;
         if (version->has_kind) {
             narrow_known(&writer->item, version->group_stamp, known);
         }

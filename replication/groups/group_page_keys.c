@@ -1,6 +1,8 @@
 #include "replication/groups/group_page_keys.h"
 
 #include "state/commands/state.h"
+#include "storage/former_keys.h"
+#include "storage/groups/group_key_hints.h"
 #include "storage/groups/owned_keys.h"
 #include "storage/kms.h"
 #include "storage/vault.h"
@@ -16,6 +18,7 @@ struct page_key {
     enum key_kind kind;
     uint64_t stamp; /* 0 if the key has no row */
     bool is_sent;
+    struct group_key_hints *hints; /* NULL until a version needs the key as its former key */
 };
 
 static char *account_of(const struct page_keys *keys) {
@@ -244,4 +247,54 @@ enum errc page_keys_fill_value(struct page_keys *keys, const Redoubt__Secret *se
         value->n_key_ids = 0;
     }
     return OK;
+}
+
+/* --- values under former keys --- */
+
+static void free_hints(void *hints) {
+    group_key_hints_fini(hints);
+}
+
+static enum errc add_hints(struct page_keys *keys, struct page_key *key,
+                           Redoubt__WireValue *value) {
+    enum errc code = OK;
+
+    if (key->hints == NULL) {
+        key->hints = arena_alloc(&keys->arena, sizeof(*key->hints));
+        if (key->hints == NULL) {
+            return ERR_NO_MEMORY;
+        }
+        key->hints->n = 0;
+        code =
+            arena_at_end(&keys->arena, free_hints, key->hints)
+                ? group_key_hints_find(keys->message->view, account_of(keys), key->id, key->hints)
+                : ERR_NO_MEMORY;
+    }
+    value->key_hints = key->hints->names;
+    value->n_key_hints = key->hints->n;
+    return code;
+}
+
+/* The value travels under the newest of its keys that still exists. */
+enum errc page_keys_fill_former(struct page_keys *keys, const Redoubt__Sealed *sealed,
+                                Redoubt__WireValue *value) {
+    struct page_key *key = NULL;
+    bool exists = false;
+    enum errc code = OK;
+
+    value->key_ids = arena_alloc(&keys->arena, sizeof(char *));
+    for (size_t i = 0; code == OK && !exists && i <= sealed->n_others; i++) {
+        code = find_key(keys, (i == 0 ? sealed : sealed->others[i - 1])->key_id, &key);
+        code = code == OK ? view_has_key(keys->message->view, account_of(keys), key->id, &exists)
+                          : code;
+    }
+    if (code != OK || value->key_ids == NULL) {
+        return code != OK ? code : ERR_NO_MEMORY;
+    }
+    if (exists && key->kind == KEY_REGIONAL) {
+        return add_hints(keys, key, value);
+    }
+    add_id(value, key->kind == KEY_DEFAULT ? VAULT_DEFAULT_ALIAS : key->id);
+    value->has_is_destroyed = value->is_destroyed = !exists;
+    return key->kind == KEY_SHARED ? require(keys, key) : OK;
 }

@@ -34,5 +34,8 @@ MUSTCHECK enum errc page_keys_fill_item(struct page_keys *keys);
 /* Sets the keys of a secret's value, or marks the value as destroyed. */
 MUSTCHECK enum errc page_keys_fill_value(struct page_keys *keys, const Redoubt__Secret *secret,
                                          const Redoubt__Sealed *sealed, Redoubt__WireValue *value);
+/* Does the same for a version with a former key, in any group. A regional key gets hints. */
+MUSTCHECK enum errc page_keys_fill_former(struct page_keys *keys, const Redoubt__Sealed *sealed,
+                                          Redoubt__WireValue *value);
 
 #endif

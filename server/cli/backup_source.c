@@ -9,6 +9,7 @@
 #include "net/proxy.h"
 #include "server/cli/typed.h"
 #include "server/command/progress.h"
+#include "server/config/stored_settings.h"
 
 #include <string.h>
 
@@ -94,6 +95,7 @@ static struct target_options target_of(const struct backup_source *source) {
     return (struct target_options){.place = source->from != NULL ? source->from
                                                                  : source->config->backup_target,
                                    .credentials = source->config->backup_credentials,
+                                   .is_keys_only = stored_settings_name_credentials(source->config),
                                    .must_exist = true};
 }
 

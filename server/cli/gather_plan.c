@@ -8,6 +8,7 @@
 struct primary {
     const char *name, *key;
     const char *region; /* "" for the prefix of a group */
+    const json_t *former_keys;
 };
 
 /* Primaries in the order of their names. */
@@ -61,7 +62,12 @@ static json_t *describe(const struct gathering *self, struct range range) {
     group_plan_add_word(regions, range.items[0].region);
     texts_add_missing(regions, members);
     for (size_t i = 0; i < range.n && json_array_size(mappings) <= LIMIT_GROUP_MAPPINGS; i++) {
+        const json_t *former_keys = range.items[i].former_keys;
+
         map_key(mappings, members, range.items[i].key);
+        for (size_t k = 0; k < json_array_size(former_keys); k++) {
+            map_key(mappings, members, json_string_value(json_array_get(former_keys, k)));
+        }
     }
     return json_pack("{s:s,s:s%,s:o,s:o,s:O}", "account", member_text(self->wanted, "account"),
                      "prefix", range.items[0].name, prefix_length(range), "regions", regions,
@@ -134,7 +140,7 @@ enum errc gather_plan(const struct gathering *gathering, struct err *err) {
         const json_t *row = json_array_get(gathering->secrets, i);
 
         items[i] = (struct primary){member_text(row, "name"), member_text(row, "key"),
-                                    member_text(row, "region")};
+                                    member_text(row, "region"), member_get(row, "former_keys")};
     }
     if (items != NULL) {
         qsort(items, n, sizeof(*items), by_name);

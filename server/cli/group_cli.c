@@ -1,6 +1,7 @@
 /* `redoubt failover-group`: creates, shows, changes and deletes failover groups. */
 #include "base/print.h"
 #include "base/world.h"
+#include "server/cli/group_plan.h"
 #include "server/command/command.h"
 #include "server/command/progress.h"
 #include "storage/groups/groups.h"
@@ -445,6 +446,46 @@ static void complete_request(struct cli *cli) {
     }
 }
 
+/* A failure of this check does not fail the command, which may be replacing a lost site. */
+static void report_name_readers(struct cli *cli, json_t *answer) {
+    const char *name = arg_text(cli, arg_given(cli, "keep-name") ? "keep-name" : "remove-region");
+    AUTO(json_text_release) json_t *request = NULL;
+    AUTO(json_text_release) json_t *found = NULL;
+    struct err err = {.code = OK};
+    const json_t *row;
+    size_t i;
+
+    if (name == NULL || !texts_have(member_get(answer, "kept_names"), name)) {
+        return;
+    }
+    request = MEMBERS("group", arg_text(cli, "name"), "name", name);
+    if (server_call(&cli->server, "ListNameReaders", request, &found, &err) != OK) {
+        print(stderr, "The command could not check who keeps access through the name %s: %s\n",
+              name, err.message);
+        return;
+    }
+    if (cli->is_json) {
+        member_set(answer, "name_readers", json_incref(found));
+        return;
+    }
+    json_array_foreach(member_get(found, "readers"), i, row) {
+        print(stdout, "%s keeps access through the name %s, for example to %s.\n",
+              member_text(row, "arn"), name, member_text(row, "secret"));
+    }
+    json_array_foreach(member_get(found, "policies"), i, row) {
+        print(stdout, "The policy of the secret %s names %s, and goes on applying.\n",
+              json_string_value(row), name);
+    }
+    if (member_bool(found, "is_partial")) {
+        print(stdout, "The check was not complete, so others may keep access too.\n");
+    } else if (i == 0 && json_array_size(member_get(found, "readers")) == 0) {
+        print(stdout, "No user or role can read a secret only through the name %s.\n", name);
+        return;
+    }
+    print(stdout, "To end that access: redoubt failover-group update %s --drop-name %s\n",
+          arg_text(cli, "name"), name);
+}
+
 /* The dry run comes first in any case, because only its answer lists all obstacles. */
 static enum errc change_group(struct cli *cli, const char *operation, json_t **ret,
                               struct err *err) {
@@ -473,9 +514,13 @@ static enum errc change_group(struct cli *cli, const char *operation, json_t **r
         return code;
     }
     if (cli->is_json) {
+        report_name_readers(cli, *ret);
         out_json(cli, *ret);
     } else {
         print_obstacles(*ret);
+    }
+    if (!cli->is_json && arg_on(cli, "dry-run")) {
+        report_name_readers(cli, *ret);
     }
     if (obstacles > 0 && !arg_on(cli, "dry-run")) {
         return err_set(err, ERR_INVALID_REQUEST, "nothing was changed, because of %s",
@@ -514,7 +559,7 @@ static enum errc run_create(struct cli *cli, struct err *err) {
     return code;
 }
 
-static void print_update(struct cli *cli, const json_t *answer) {
+static void print_update(struct cli *cli, json_t *answer) {
     const json_t *option;
     size_t i;
 
@@ -552,6 +597,14 @@ static void print_update(struct cli *cli, const json_t *answer) {
     }
     if (has_names(cli) || arg_given(cli, "remove-region")) {
         print_kept_names(answer);
+        report_name_readers(cli, answer);
+    }
+    if (arg_given(cli, "remove-region") && !has_names(cli) &&
+        json_is_false(member_get(answer, "keeps_names"))) {
+        cli_sentence(cli,
+                     "Clients can no longer sign for {remove_region}. To allow that again: redoubt "
+                     "failover-group update {group} --keep-name {remove_region}",
+                     answer);
     }
     if (has_options(cli)) {
         print(stdout, "Changed the group %s. ", member_text(answer, "group"));
@@ -702,7 +755,8 @@ const struct command failover_group_commands[] = {
          OPT(ARG_REGION, "drop-name", "REGION",
              "Stop answering for a former member's signatures and ARNs", .member = "drop_name",
              .group = 4),
-         OPT(ARG_REGION, "keep-name", "REGION", "Answer for a former member again",
+         OPT(ARG_REGION, "keep-name", "REGION",
+             "Answer for the signatures and ARNs of a former member, or of the one being removed",
              .member = "keep_name", .group = 4),
          OPT(ARG_TEXT, "prefix", "PREFIX", "Widen the group to a shorter prefix",
              .member = "prefix", .group = 6),

@@ -169,7 +169,8 @@ static bool has_keyed_secret(const struct protection *self, const char *region) 
     size_t i;
 
     json_array_foreach(self->secrets, i, row) {
-        if (member_is(row, "region", region) && member_get(row, "key") != NULL) {
+        if (member_is(row, "region", region) &&
+            (member_get(row, "key") != NULL || member_get(row, "former_keys") != NULL)) {
             return true;
         }
     }
@@ -209,6 +210,18 @@ static enum errc list_region(struct cli *cli, struct protection *self, const cha
     return pager_run(cli, &pager, err);
 }
 
+/* The list of keys lacks those that are scheduled for deletion, but old versions may need them. */
+static void add_former_keys(struct protection *self, const char *region) {
+    const json_t *row;
+    size_t i;
+
+    json_array_foreach(self->secrets, i, row) {
+        if (member_is(row, "region", region)) {
+            texts_add_missing(self->keys, member_get(row, "former_keys"));
+        }
+    }
+}
+
 static enum errc list_regions(struct cli *cli, struct protection *self, struct err *err) {
     const json_t *regions = member_get(self->wanted, "regions");
     enum errc code = OK;
@@ -220,6 +233,9 @@ static enum errc list_regions(struct cli *cli, struct protection *self, struct e
         if (code == OK && arg_on(cli, "existing-keys")) {
             code = list_region(cli, self, "ListRegionalKeys", region, err);
         }
+    }
+    if (arg_on(cli, "existing-keys")) {
+        add_former_keys(self, cli->server.region);
     }
     return code;
 }
@@ -263,6 +279,22 @@ static void plan_keys(const struct protection *self, json_t *step) {
     }
 }
 
+/* A replaced site's clients must go on working, also in a group that keeps no names by itself. */
+static void keep_names(const struct protection *self) {
+    json_t *step;
+    size_t i;
+
+    json_array_foreach(self->plan, i, step) {
+        if (json_is_false(member_get(own_group(self), "keeps_names")) &&
+            texts_have(step, "--remove-region")) {
+            const char *region = json_string_value(json_array_get(step, json_array_size(step) - 1));
+
+            group_plan_add_word(step, "--keep-name");
+            group_plan_add_word(step, region);
+        }
+    }
+}
+
 /* A group adopts only the secrets and keys of its primary, so the groups move to this region. The
  * group that stays gets all members first, and the others end just before it takes their secrets.
  */
@@ -289,6 +321,7 @@ static enum errc plan_growth(const struct cli *cli, const struct protection *sel
     }
     member_set_text(narrow, "prefix", NULL);
     group_plan_change(self->plan, self->name, own_group(self), narrow);
+    keep_names(self);
     plan_keys(self, NULL);
     if (!widens || self->awaits_keys) {
         return OK;

@@ -1,6 +1,7 @@
 #include "server/config/stored_settings.h"
 
 #include "audit/sinks.h"
+#include "backup/target/s3_place.h"
 #include "base/folder.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls.h"
@@ -48,6 +49,10 @@ bool stored_settings_are_used(const struct config *config) {
         }
     }
     return false;
+}
+
+bool stored_settings_name_credentials(const struct config *config) {
+    return is_stored(config->sources[setting_find("backup", "credentials") - settings_table]);
 }
 
 void stored_settings_drop(struct config *config) {
@@ -188,6 +193,23 @@ static enum errc refuse_name(const char *name, struct err *err) {
                          name);
 }
 
+/* Looks at every URL in the value, because a target has a second one in endpoint=. A password can
+ * contain '/', and then looks like a port and a path, so a ':' and any later '@' count as one. */
+static bool has_user_or_password(const char *value) {
+    for (const char *at = strstr(value, "://"); at != NULL; at = strstr(at, "://")) {
+        at += strlen("://");
+        const char *end = at + strcspn(at, "/?@");
+        const char *bracket = at[0] == '[' ? memchr(at, ']', (size_t)(end - at)) : NULL;
+        const char *from = bracket != NULL ? bracket : at;
+
+        if (*end == '@' ||
+            (memchr(from, ':', (size_t)(end - from)) != NULL && strchr(end, '@') != NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns NULL, or why a value that a file could have must not be stored. */
 static const char *find_objection(const struct setting *setting, const char *value) {
     const char *scheme = strstr(value, "://");
@@ -197,13 +219,25 @@ static const char *find_objection(const struct setting *setting, const char *val
             return "must not contain a control character";
         }
     }
-    if (scheme != NULL && scheme[3 + strcspn(scheme + 3, "/?@")] == '@') {
+    if (has_user_or_password(value)) {
         return "must not contain a user or a password, because stored settings are not secret. "
-               "Put such a URL into the nodes' files";
+               "Put such a URL into the nodes' files. Write any other '@' as %40";
     }
     return setting->type->is_path && scheme == NULL && value[0] != '\0' && value[0] != '/'
                ? "must be an absolute path"
                : NULL;
+}
+
+/* The form of a bucket's address also excludes a password that is percent-encoded. */
+static enum errc check_place(const struct setting *setting, const char *value, struct err *err) {
+    struct s3_place place;
+
+    if (setting == setting_find("backup", "target") && strncmp(value, "s3://", 5) == 0) {
+        return s3_place_read(value, &place, err);
+    }
+    return setting == setting_find("audit", "syslog") ? syslog_place_check(value, err)
+           : setting == setting_find("audit", "http") ? http_sink_check(value, err)
+                                                      : OK;
 }
 
 static enum errc check_in(struct config *config, const struct shared_settings *settings,
@@ -215,9 +249,7 @@ static enum errc check_in(struct config *config, const struct shared_settings *s
     config_set_defaults(config);
     stored_settings_merge(config, settings);
     why = why != NULL ? why : take(config, setting, value, SOURCE_ALL, &reading);
-    if (why == NULL && value[0] != '\0' &&
-        ((setting == setting_find("audit", "syslog") && syslog_place_check(value, &cause) != OK) ||
-         (setting == setting_find("audit", "http") && http_sink_check(value, &cause) != OK))) {
+    if (why == NULL && value[0] != '\0' && check_place(setting, value, &cause) != OK) {
         return err_set(err, ERR_INVALID_PARAMETER, "%.900s.", cause.message);
     }
     if (why == NULL && strcmp(setting->section, "metrics") == 0 &&

@@ -60,6 +60,7 @@ static void reseal(struct txn *txn, const char *account, const Redoubt__Secret *
     sealed = message_copy(&reseal->sealed->base);
     keep_former(sealed, former);
     version_set_keys(version, sealed);
+    version_set_former_key(version, NULL);
     txn_put_value(txn, account, secret->name, version->id, sealed);
 }
 

@@ -158,6 +158,53 @@ void rotation_note_current(Redoubt__Secret *secret, const char *version_id, int6
     }
 }
 
+/* No clock that was right can have scheduled anything after the window that follows two days from
+ * now. The second day leaves room for the pause before a retry. */
+bool rotation_is_misdated(const Redoubt__Secret *secret, int64_t now_ms) {
+    const Redoubt__Rotation *rotation = secret->rotation;
+    const Redoubt__RotationRun *run = rotation_run(secret);
+    const int64_t future_ms = now_ms + LIMIT_FUTURE_MS;
+    struct schedule schedule;
+    int64_t due_ms = 0;
+
+    if (!rotation_due(secret, &due_ms) || !schedule_of(rotation, &schedule)) {
+        return false;
+    }
+    const int64_t end_ms =
+        schedule_next(&schedule, rotation->counts_from_ms, future_ms + LIMIT_FUTURE_MS).end_ms;
+
+    return rotation->counts_from_ms > future_ms || rotation->last_rotated_ms > future_ms ||
+           (run != NULL && run->began_ms > future_ms) || due_ms > end_ms ||
+           (rotation->has_next_rotation_ms && rotation->next_rotation_ms > end_ms);
+}
+
+static void bring_back(int64_t *date_ms, int64_t now_ms) {
+    *date_ms = *date_ms > now_ms ? now_ms : *date_ms;
+}
+
+void rotation_redate(Redoubt__Secret *secret, int64_t now_ms) {
+    Redoubt__Rotation *rotation = secret->rotation;
+    Redoubt__RotationWork *work = rotation_work_of(secret);
+    const bool has_counted = rotation->counts_from_ms > now_ms;
+    struct schedule schedule;
+
+    CHECK(schedule_of(rotation, &schedule));
+    bring_back(&rotation->counts_from_ms, now_ms);
+    bring_back(&rotation->last_rotated_ms, now_ms);
+    bring_back(&secret->changed_ms, now_ms);
+    /* A rotation that was only postponed keeps its date. */
+    if (has_counted || rotation->next_rotation_ms >
+                           schedule_next(&schedule, rotation->counts_from_ms, now_ms).end_ms) {
+        compute_dates(rotation, &schedule, now_ms);
+    }
+    if (work->run != NULL) {
+        bring_back(&work->run->began_ms, now_ms);
+        bring_back(&work->due_ms, now_ms);
+    } else {
+        rotation_set_due(secret, now_ms);
+    }
+}
+
 /* ---- When to go on ---- */
 
 int64_t rotation_due_really(const Redoubt__Secret *secret, int64_t now_ms) {

@@ -53,4 +53,10 @@ void rotation_clear_metadata(Redoubt__Rotation *rotation);
  * every further one from beginning. */
 void rotation_leave_primary(Redoubt__Secret *secret);
 
+/* Returns true if the secret has a scheduled rotation, and only a clock that was ahead explains its
+ * dates. Any thread may call this function. */
+bool rotation_is_misdated(const Redoubt__Secret *secret, int64_t now_ms);
+/* Dates the future events of such a rotation at `now_ms`, and schedules the next one from there. */
+void rotation_redate(Redoubt__Secret *secret, int64_t now_ms);
+
 #endif

@@ -171,8 +171,10 @@ void secret_import_apply(struct txn *txn, const struct apply_context *context,
     }
     secret = secret_record(context, import, present);
     store_values(txn, import, present, secret);
-    if (present == NULL || !texts_are_equal(present->kms_key_id, secret->kms_key_id)) {
+    if (present == NULL) {
         group_note_key(txn, context, secret, NULL);
+    } else if (!texts_are_equal(present->kms_key_id, secret->kms_key_id)) {
+        group_change_key(txn, context, secret, NULL);
     }
     (void)group_add_replicas(context, secret, import->targets, import->n_targets);
     if (present == NULL) {

@@ -143,6 +143,13 @@ void version_set_keys(Redoubt__Version *version, const Redoubt__Sealed *sealed) 
     }
 }
 
+void version_set_former_key(Redoubt__Version *version, const Redoubt__RegionalName *key) {
+    Redoubt__RegionalName *copy = key != NULL ? message_copy(&key->base) : NULL;
+
+    redoubt__regional_name__free_unpacked(version->former_key, NULL);
+    version->former_key = copy;
+}
+
 void version_set_value(Redoubt__Version *version, const Redoubt__NewValue *value,
                        uint64_t revision) {
     version->has_kind = true;
@@ -150,6 +157,7 @@ void version_set_value(Redoubt__Version *version, const Redoubt__NewValue *value
     version->has_digest = true;
     bytes_set(&version->digest, &value->digest);
     version_set_keys(version, value->sealed);
+    version_set_former_key(version, value->former_key);
     version->has_group_stamp = false; /* a group has to send the new value */
     version->has_revision = true;
     version->revision = revision;

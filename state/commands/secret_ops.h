@@ -46,6 +46,8 @@ bool version_holds(const Redoubt__Version *version, const Redoubt__NewValue *val
 bool version_has_digest(const Redoubt__Version *version, const ProtobufCBinaryData *digest);
 /* The version says that these keys open its value; NULL: none do. */
 void version_set_keys(Redoubt__Version *version, const Redoubt__Sealed *sealed);
+/* Replaces Version.former_key by a copy of `key`, which may be NULL. */
+void version_set_former_key(Redoubt__Version *version, const Redoubt__RegionalName *key);
 /* The version's value is this one from now on. */
 void version_set_value(Redoubt__Version *version, const Redoubt__NewValue *value,
                        uint64_t revision);

@@ -99,7 +99,7 @@ static void update_primary(struct txn *txn, const struct apply_context *context,
     }
     if (update->kms_key_id != NULL) {
         set_key(txn, update, secret);
-        group_note_key(txn, context, secret, update->signed_kms_key_id);
+        group_change_key(txn, context, secret, update->signed_kms_key_id);
     }
     if (update->value != NULL || update->description != NULL || update->type != NULL ||
         update->kms_key_id != NULL) {

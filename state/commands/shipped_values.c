@@ -48,6 +48,7 @@ void shipped_keep_value(Redoubt__Version *version, const Redoubt__Version *mine)
     bytes_set(&version->digest, &mine->digest);
     version_set_keys(version, NULL);
     text_set(&version->key_id, mine->key_id);
+    version_set_former_key(version, mine->former_key);
     if (mine->n_other_key_ids > 0) {
         version->other_key_ids =
             must_calloc(mine->n_other_key_ids, sizeof(*version->other_key_ids));

@@ -98,8 +98,14 @@ static bool sealed_is_valid(const Redoubt__Sealed *sealed) {
                             LIMIT_VALUE_MOST + KEYRING_OVERHEAD);
 }
 
+bool former_key_is_valid(const Redoubt__RegionalName *key) {
+    return key == NULL ||
+           (region_name_is_valid(key->region) && text_is_within(key->name, 1, LIMIT_KMS_KEY_ID));
+}
+
 bool new_value_is_valid(const Redoubt__NewValue *value) {
-    return value != NULL && text_is_within(value->version_id, 1, LIMIT_TOKEN) &&
+    return value != NULL && former_key_is_valid(value->former_key) &&
+           text_is_within(value->version_id, 1, LIMIT_TOKEN) &&
            kind_is_valid(value->has_kind, value->kind) &&
            bytes_are_within(value->has_digest, &value->digest, DIGEST_MAX) &&
            sealed_is_valid(value->sealed);
@@ -196,6 +202,7 @@ static bool shipped_version_is_valid(const Redoubt__Version *version) {
            time_is_valid(version->has_created_ms, version->created_ms) &&
            (!version->has_kind || (kind_is_valid(version->has_kind, version->kind) &&
                                    version->has_revision && version->revision > 0)) &&
+           former_key_is_valid(version->former_key) &&
            text_is_at_most(version->key_id, LIMIT_KMS_KEY_ID) && version->digest.len <= DIGEST_MAX;
 }
 

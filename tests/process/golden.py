@@ -18,6 +18,7 @@ import golden_level_9
 import golden_level_10
 import golden_level_11
 import golden_level_12
+import golden_level_13
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions, idle
 
@@ -120,6 +121,7 @@ def make(level):
         golden_level_10.fill(folder, kept)
         golden_level_11.fill(folder, kept)
         golden_level_12.fill(folder, kept, FUNCTION)
+        golden_level_13.fill(folder, kept)
         folder.node_command(f"{EAST}/0", "token")
         eventually(lambda: all((folder.node_data(n) / "members").exists() for n in folder.nodes_of()), what="the files of members")
         # Some of it lies in tables then, and there is more than one term.

@@ -15,7 +15,7 @@ RETRY_PAUSES = (5, 30)  # in seconds; a package server can fail for a moment, an
 VERSIONS = {"ansible": "13.4.0", "coredns": "1.8.4", "kubernetes-node": "1.34.3", "etcd": "3.4.16", "kubernetes-client": "1.34.3",
             "kubernetes-helm": "3.19.0",
             "kubernetes-server": "1.34.3", "moto": "5.1.22", "opentofu": "1.11.5", "seaweedfs": "4.18", "terraform-provider-aws": "6.46.0",
-            "actionlint": "1.7.12", "docker-compose": "5.5.1", "go-sops": "3.13.1", "rust": "1.96.0", "vault": "2.0.1"}
+            "actionlint": "1.7.12", "docker-compose": "5.5.1", "go-sops": "3.13.1", "rocksdb": "10.9", "rust": "1.96.0", "vault": "2.0.1"}
 
 
 def find_program(name: str, package: str, *others: str) -> pathlib.Path:

@@ -200,3 +200,23 @@ def test_deletions_pass_writes_that_were_under_way():
             load.go_on(20)
         load.assert_kept(client)
         assert "old" not in assert_same_on(cluster, cluster.nodes_of(REGION))
+
+
+def test_a_disk_without_inodes_is_reported_before_it_stops_the_node(one):
+    def leave(inodes):
+        disk = os.statvfs(one.node_data(REGION))
+        subprocess.run(["mount", "-o", f"remount,nr_inodes={disk.f_files - disk.f_ffree + inodes}", one.node_data(REGION)], check=True, timeout=30)
+    client = one.start().client(REGION)
+    client.create_secret(Name="kept", SecretString="kept")
+    wait_held(one, EMERGENCY)
+    leave(500)
+    assert "inodes for only" in status_text(one) and "accepts no writes" not in status_text(one)
+    leave(10)
+    eventually(lambda: "more files, so the node accepts no writes" in status_text(one))
+    with pytest.raises(botocore.exceptions.ClientError, match="not enough disk space"):
+        client.put_secret_value(SecretId="kept", SecretString="refused")
+    assert client.get_secret_value(SecretId="kept")["SecretString"] == "kept" and one.metric(REGION, "redoubt_disk_free_inodes") <= 10
+    leave(5000)
+    eventually(lambda: "disk" not in status_text(one))
+    client.put_secret_value(SecretId="kept", SecretString="again")
+    one.stop(REGION)

@@ -19,6 +19,7 @@ import golden_level_9
 import golden_level_10
 import golden_level_11
 import golden_level_12
+import golden_level_13
 from backups import ROOT_KEY, backup, burn
 from clock import Clock
 from cluster import LEVEL, Cluster, eventually, wait_in_sync
@@ -86,7 +87,7 @@ def look_at_access(folder, is_young):
         audit(folder, node, "verify")
 
 
-@pytest.mark.parametrize("level", [6, 7, 8, 9, 10, 11, 12])
+@pytest.mark.parametrize("level", [6, 7, 8, 9, 10, 11, 12, 13])
 def test_two_regions_of_a_former_release(level):
     with Folder(GOLDEN / f"level_{level}" / "dev.tar.xz") as folder:
         made = int((folder.data / "made").read_text())
@@ -142,12 +143,14 @@ def test_two_regions_of_a_former_release(level):
             golden_level_11.look(folder, json.loads((folder.data / "kept").read_text()), made)
         if level >= 12:
             golden_level_12.look(folder, json.loads((folder.data / "kept").read_text()))
+        if level >= 13:
+            golden_level_13.look(folder, json.loads((folder.data / "kept").read_text()))
         folder.stop(EAST)
         folder.start(EAST)
         assert value(east, "golden/west") == "west, second"
 
 
-@pytest.mark.parametrize("level", [6, 7, 8, 9, 11, 12])
+@pytest.mark.parametrize("level", [6, 7, 8, 9, 11, 12, 13])
 def test_sessions_of_a_former_release(tmp_path, level):
     """On the day when the archive was made: a session lives for hours."""
     archive = GOLDEN / f"level_{level}" / "dev.tar.xz"

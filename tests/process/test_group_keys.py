@@ -129,7 +129,7 @@ def test_a_key_outlives_its_region_with_all_its_parts():
             assert client.describe_key(KeyId="alias/apps")["KeyMetadata"] == described
             assert client.list_resource_tags(KeyId=key)["Tags"] == [{"TagKey": "team", "TagValue": "red"}]
             assert client.decrypt(CiphertextBlob=sealed, GrantTokens=[grant["GrantToken"]])["KeyId"] == key
-            assert kms(cluster, via, via).decrypt(CiphertextBlob=sealed, KeyId=key)["KeyId"] == arn_in(via, key)
+            assert kms(cluster, via, via).decrypt(CiphertextBlob=sealed, KeyId=key)["KeyId"] == key
             assert [row["AliasName"] for row in client.list_aliases(KeyId=key, Marker=first_page["NextMarker"])["Aliases"]] == [
                 "alias/more-1", "alias/more-2"]
             assert {"AliasName": "alias/apps", "AliasArn": key.replace(f"key/{described['KeyId']}", "alias/apps"),
@@ -600,3 +600,17 @@ def test_a_cancelled_deletion_wins_over_a_deposed_primary_that_has_carried_it_ou
             cluster.spoil({})
             groups.wait_settled(cluster, EUROPE)
             assert reads(cluster, "app/keyed") == {"value"} and kms(cluster, EAST).describe_key(KeyId="alias/apps")["KeyMetadata"]["Arn"] == key
+
+
+def test_an_answer_repeats_the_arn_that_the_caller_has_named():
+    """The AWS Encryption SDK stores the answer's ARN, and later decrypts only with a keyring that has the same one."""
+    with deployment(options=WITH_KEYS) as cluster:
+        created = create_key(cluster)
+        for signed, named in itertools.product(REGIONS, (EAST, WEST)):
+            client, arn = kms(cluster, signed, signed), arn_in(named, created)
+            encrypted = client.encrypt(KeyId=arn, Plaintext=b"text")
+            moved = client.re_encrypt(CiphertextBlob=encrypted["CiphertextBlob"], SourceKeyId=arn, DestinationKeyId=arn)
+            answers = [encrypted, moved, client.decrypt(CiphertextBlob=encrypted["CiphertextBlob"], KeyId=arn),
+                       client.generate_data_key(KeyId=arn, KeySpec="AES_256"), client.generate_data_key_without_plaintext(KeyId=arn, KeySpec="AES_256")]
+            assert {*(answer["KeyId"] for answer in answers), moved["SourceKeyId"], client.describe_key(KeyId=arn)["KeyMetadata"]["Arn"]} == {arn}
+            assert client.encrypt(KeyId=arn.rpartition("/")[2], Plaintext=b"text")["KeyId"] == arn_in(signed, created)

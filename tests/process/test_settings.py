@@ -117,7 +117,10 @@ def test_a_node_that_differs_is_reported(cluster):
     ("backup.targt=/b", "Did you mean backup.target?"), ("node.data=/d", "belongs to one node"), ("backup.target=relative", "absolute path"),
     ("backup.interval=soon", "must be a number"), ("audit.http=https://user:hunter2@logs/", "must not contain a user"),
     ("audit.syslog=nowhere", "redoubt: [audit] syslog"), ("metrics.listen=0.0.0.0:7700", "allow_plain"), ("api.tls_names=a\nb", "control character"),
-    ("backup.target", "NAME=VALUE")])
+    ("backup.target", "NAME=VALUE"), ("audit.http=https://user:a/hunter2@logs/", "must not contain a user"),
+    ("audit.http=https://user:7/hunter2@logs/", "must not contain a user"), ("audit.http=user:hunter2@logs/", "must"),
+    ("backup.target=s3://bucket?endpoint=https://user:hunter2@s3.invalid", "must not contain a user"),
+    ("backup.target=s3://bucket?endpoint=https%3A%2F%2Fuser%3Ahunter2%40s3.invalid", "must be https://HOST")])
 def test_a_bad_value_is_refused_and_nothing_is_stored(running, word, message):
     done = groups.run(running, EAST, "config", "set", "api.forward=false", word)
     assert done.returncode != 0 and message in done.stderr and "hunter2" not in done.stderr
@@ -134,6 +137,45 @@ def test_a_change_equals_root_and_is_recorded_with_its_values(cluster):
     assert ask(cluster.endpoint(WEST), "ChangeSettings", (cluster.access_key, cluster.secret_key), WEST, **request)[0] == 200
     eventually(lambda: any(record["eventName"] == "ChangeSettings" and '"77"' in json.dumps(record) for record in records(cluster)))
     assert "not a region that shares" in groups.run(cluster, EAST, "config", "set", "quotas.tags=77", "--region", "us-east-2").stderr
+
+
+def test_a_change_needs_the_permission_in_every_region_that_would_follow_it(cluster):
+    statements = [{"Effect": "Allow", "Action": "*", "Resource": "*"},
+                  {"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"StringEquals": {"aws:RequestedRegion": WEST}}}]
+    confined = make_user(str(cluster.config(EAST)), ACCOUNT, "confined", {"own": {"Statement": statements}})
+    eventually(lambda: ask(cluster.endpoint(EAST), "ListSettings", confined)[0] == 200)
+    for scope in ("all", WEST):
+        assert error_of(ask(cluster.endpoint(EAST), "ChangeSettings", confined, scope=scope, document='{"audit.syslog": ""}')) == "AccessDeniedException"
+    assert ask(cluster.endpoint(EAST), "ChangeSettings", confined, scope=EAST, document='{"audit.syslog": ""}')[0] == 200
+
+
+@pytest.mark.parametrize("words, reason", [(("unset", "audit.syslog"), "removed"), (("set", "audit.syslog=unix:/nowhere/log"), "replaced")])
+def test_a_sink_learns_that_it_is_given_up(cluster, words, reason):
+    with socket.socket(type=socket.SOCK_DGRAM) as syslog:
+        syslog.bind(("127.0.0.1", 0))
+        syslog.settimeout(30)
+        address = f"udp:127.0.0.1:{syslog.getsockname()[1]}"
+        store(cluster, f"audit.syslog={address}", "--region", WEST)
+        applied(cluster, "audit.syslog", address, [WEST])
+        groups.command(cluster, EAST, "config", *words, "--region", WEST)
+        for _ in cluster.nodes_of(WEST):
+            while b"AuditSinkRetired" not in (message := syslog.recv(65536)):
+                pass
+            assert f'"sink":"syslog","reason":"{reason}"'.encode() in message
+
+
+@pytest.mark.parametrize("line", ["credential_process = /usr/bin/touch {mark}", "web_identity_token_file = {mark}\nrole_arn = arn:aws:iam::1:role/r"])
+def test_a_stored_file_of_credentials_runs_no_program_and_sends_no_file(line):
+    with Cluster([EAST]) as cluster, socket.create_server(("127.0.0.1", 0)) as bucket:
+        profile, mark, url = cluster.folder / "profile", cluster.folder / "mark", f"http://127.0.0.1:{bucket.getsockname()[1]}"
+        profile.touch(0o600)
+        profile.write_text(f"[default]\nendpoint_url = {url}\n{line.format(mark=mark)}\n")
+        store(cluster.start(), f"backup.target=s3://bucket/p?endpoint={url}", f"backup.credentials={profile}")
+        eventually(lambda: "setting_refused" in dict(findings(cluster, "problems")) or mark.exists(), every=0.2)
+        assert not mark.exists() and "Name the file in each node's own configuration" in cluster.tail(EAST)
+        if "process" in line:
+            reload(cluster, EAST, backup={"credentials": profile})
+            eventually(mark.exists)
 
 
 def test_backups_begin_move_and_end_without_a_restart(cluster):

@@ -186,3 +186,27 @@ def test_nodes_change_back_and_forth_until_the_level_is_raised():
         load.assert_kept(three.client(REGION))
         content = assert_same_on(three, nodes)
         assert len(content) == 10 + len(load.acked) and all(content[f"some/{i}"][1] == f"some-{i}" for i in range(10))
+
+
+@pytest.mark.parametrize("order", ["asc", "desc"])
+@pytest.mark.parametrize("first_is_former", [True, False])
+def test_a_list_that_crosses_an_upgrade_has_every_secret_once(order, first_is_former):
+    """The replicas are older than the region's own secrets, but have arrived later. Release 0.3.0 lists in the order of arrival."""
+    with Cluster([EAST, WEST]) as cluster:
+        former = release_binary("0.3.0")
+        cluster.binaries = dict.fromkeys(cluster.regions, former)
+        east, west = cluster.start().client(EAST, retries=5), cluster.client(WEST, retries=5)
+        names = [client.create_secret(Name=f"{client.meta.region_name}/{i}", SecretString="v")["Name"] for client in (west, east) for i in range(10)]
+        for name in names[:10]:
+            west.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": EAST}])
+        eventually(lambda: len(east.list_secrets()["SecretList"]) == 20)
+        listed, more = [], {}
+        for binary in [former, BINARY, BINARY, former] if first_is_former else [BINARY, former, former, BINARY]:
+            cluster.stop(EAST)
+            cluster.binaries[EAST] = binary
+            cluster.start(EAST)
+            page = east.list_secrets(MaxResults=5, SortOrder=order, **more)
+            listed += [secret["Name"] for secret in page["SecretList"]]
+            more = {"NextToken": page.get("NextToken")}
+            assert ("NextToken" in page) == (len(listed) < len(names)), listed
+        assert sorted(listed) == sorted(names)

@@ -44,6 +44,7 @@ def choose(seed: int, rng: random.Random) -> Plan:
         return [name for name, share in shares.items() if rng.random() < share]
     workloads, faults = some(WORKLOADS), some(FAULTS) or ["isolate"]
     workloads += ["settings", "renewal"] * (seed % 6 == 1)  # no random number, so that other seeds keep their worlds
+    workloads += ["former_keys"] * (seed % 3 == 2)
     has_spare = "replace" in faults or "outside_replicas" in workloads
     n_members = 3 if has_spare or rng.random() < 0.95 else rng.choice((4, 5))
     nodes = 3 if n_members == 3 and not has_spare and not {"restore", "rebuild"} & set(faults) and rng.random() < 0.1 else 1

@@ -247,6 +247,38 @@ def local_keys(world):
     world.rng.choice((disable_key, rotate_key, withdraw_grant))(world, secret, key)
 
 
+class FirstVersion(Fact):
+    """Whether a secret still has its first value. The reader must never get that value, whichever key the secret names by now."""
+
+    subject, is_read_at_once = "secret", False
+
+    def __init__(self, world, secret):
+        super().__init__(world, f"{secret.name}/first", MISSING)
+        self.read = {"SecretId": secret.name, "VersionId": secret.version}
+        self.states.append(secret.states[1])
+        self.acknowledged = 1
+
+    def observe(self, client):
+        answer = client.but(**self.world.reader_credentials).call("GetSecretValue", **self.read)
+        if answer.is_ok:
+            self.world.report("refused-caller", f"a user without kms:Decrypt has read {self.name} at {answer}")
+        answer = client.call("GetSecretValue", **self.read)
+        return None if answer.is_unavailable else answer.members.get("SecretString", MISSING), answer.region
+
+
+def former_keys(world):
+    """Moves a secret from a key of the group to the default key. Its first version has no label by then, and stays under its key."""
+    if not world.plan.takes_keys or not world.plan.has_majority_acks:
+        raise Abandoned
+    secret = Secret(world, new_name("app/rekeyed"))
+    secret.create(KmsKeyId=create_key(world, secret, world.plan.signing_region))
+    secret.put()
+    secret.put()
+    secret.call("UpdateSecret", SecretId=secret.id, KmsKeyId="alias/aws/secretsmanager")
+    FirstVersion(world, secret)
+    rewrite(world, secret, 12)
+
+
 # ---- rotation ----
 
 class Password(Fact):

@@ -1,19 +1,13 @@
 #include "api/admin/groups/group_checks.h"
 
+#include "api/admin/groups/group_needs.h"
 #include "api/admin/groups/group_options.h"
 #include "api/admin/groups/group_witnesses.h"
 #include "base/node_id.h"
 #include "model/secret_id.h"
-#include "model/stages.h"
-#include "rotation/managed.h"
 #include "state/commands/groups/group_valid.h"
-#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
-#include "storage/groups/group_functions.h"
-#include "storage/groups/group_keys.h"
 #include "storage/groups/owned_keys.h"
-#include "storage/kms_regions.h"
-#include "storage/vault.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,19 +17,13 @@ enum {
     KEY_PAUSE_MS = 50,
     KEY_PAUSES_MAX = 80,
     OBSTACLES_MAX = 100, /* listed by one member; the rest are only counted */
-    /* The distinct keys, and as many functions, that are checked in advance. A secret whose key is
-     * not among them still shows up as a failure of the first copy. */
-    NEEDS_MAX = 256,
-    ALIASES_MAX = 1024, /* so many aliases of the group's keys fit into a request */
     /* A check reads every secret under the prefix. The primary's check and the others' must both
      * fit into one request. */
     CHECK_MS = LIMIT_ADMIN_MS / 2 - LIMIT_PEER_CONNECT_MS,
 };
 
-/* `document` is the group's configuration, and `region` is its primary. `needs` is a second
- * configuration, whose mappings list what the primary's secrets use. The first name of such a
- * mapping is the primary's, and one of the following names must exist in the member. The
- * `kept_names` of `needs` are the aliases of the group's own keys, as "KEY_ID=alias/NAME". */
+/* `document` is the group's configuration, and `region` is its primary. `needs` is the list of
+ * group_needs.h. */
 #define IN(X)                                                                                      \
     IN_ID(X, id, F_NONE)                                                                           \
     IN_REGION(X, F_REQ) IN_DOCUMENT(X) IN_TEXT(X, needs, F_UNTOLD, LIMIT_IDENTITY_DOCUMENT)
@@ -45,11 +33,13 @@ OP_IN(IN)
 DEFINE_SHAPE(group_obstacle, GROUP_OBSTACLE)
 
 /* `id` is set if the region is the primary of exactly this group already. The caller checks
- * `level`, because an older release does not see the options in `document`. */
+ * `level`, because an older release does not see the options in `document`. `needs_former_keys`
+ * means that an older release would not understand `needs`. */
 #define OUT(X)                                                                                     \
     OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
     OUT_MEMBER(X, INT, count)                                                                      \
     OUT_MEMBER(X, INT, secrets)                                                                    \
+    OUT_MEMBER(X, BOOL, needs_former_keys)                                                         \
     OUT_MEMBER(X, STR, needs)                                                                      \
     OUT_MEMBER(X, BOOL, is_partial) OUT_MEMBER(X, STR, id) OUT_MEMBER(X, INT, level)
 OP_OUT(OUT)
@@ -58,14 +48,12 @@ OP_OUT(OUT)
 struct member_check {
     struct task *task;
     struct out out;
-    Redoubt__GroupConfig needs; /* collected if this region is the primary */
+    struct group_needs needs; /* its list is filled if this region is the primary */
     const Redoubt__Groups *groups;
     unsigned n_pauses;
-    const Redoubt__Group *present; /* NULL unless this region is a member already */
     char after[LIMIT_NAME + 1];
     unsigned scanned;
     size_t next_function;
-    enum errc code;
     task_fn *then;
 };
 
@@ -96,198 +84,6 @@ static bool is_primary(const struct task *task) {
     return strcmp(((const struct group_checks *)task->work)->primary, task->service->region) == 0;
 }
 
-/* --- The keys and functions that the other members need --- */
-
-static void need_add_name(struct arena *arena, Redoubt__GroupMapping *need, const char *region,
-                          const char *name) {
-    Redoubt__RegionalName *item =
-        need->n_names <= LIMIT_GROUP_KEY_HINTS ? arena_alloc(arena, sizeof(*item)) : NULL;
-
-    if (item != NULL) {
-        redoubt__regional_name__init(item);
-        item->region = op_lend(region);
-        item->name = arena_strdup(arena, name);
-        need->names[need->n_names] = item;
-        need->n_names += item->name != NULL ? 1 : 0;
-    }
-}
-
-static bool is_listed(Redoubt__GroupMapping *const *needs, size_t n, const char *region,
-                      const char *name) {
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(needs[i]->names[0]->name, name) == 0 &&
-            strcmp(needs[i]->names[0]->region, region) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns a new entry for `name` in the member `region`, or NULL if the list is full. */
-static Redoubt__GroupMapping *need_new(struct member_check *check, Redoubt__GroupMapping **needs,
-                                       size_t *n, const char *region, const char *name) {
-    struct arena *arena = check->task->arena;
-
-    if (*n == NEEDS_MAX) {
-        check->out.is_partial = op_bool(true);
-        return NULL;
-    }
-    Redoubt__GroupMapping *need = arena_alloc(arena, sizeof(*need));
-    Redoubt__RegionalName **names =
-        arena_alloc(arena, (LIMIT_GROUP_KEY_HINTS + 1) * sizeof(Redoubt__RegionalName *));
-    if (need == NULL || names == NULL) {
-        return NULL;
-    }
-    redoubt__group_mapping__init(need);
-    need->names = names;
-    need_add_name(arena, need, region, name);
-    return need->n_names > 0 ? (needs[(*n)++] = need) : NULL;
-}
-
-struct alias_search {
-    const struct task *task;
-    Redoubt__GroupMapping *need;
-    const char *key_id;
-};
-
-/* Adds the name that the key `name` of this region would have in the member. */
-static void add_key_hint(const struct alias_search *search, const char *name) {
-    const struct group_checks *checks = search->task->work;
-    const char *region = search->need->names[0]->region;
-    const char *mapped = group_key_mapped(checks->config, checks->primary, name, region);
-
-    if (mapped != NULL || kms_id_is_multi_region(name)) {
-        need_add_name(search->task->arena, search->need, region, mapped != NULL ? mapped : name);
-    }
-}
-
-static bool note_alias(void *arg, const char *alias, const char *key_id) {
-    const struct alias_search *search = arg;
-
-    if (strcmp(key_id, search->key_id) == 0) {
-        add_key_hint(search, alias);
-    }
-    return true;
-}
-
-/* Returns the id of the key that `name` means in this region, or NULL. */
-static const char *key_id_of(struct member_check *check, const char *name) {
-    const struct group_checks *checks = check->task->work;
-    const char *key = group_key_short(name);
-    char *key_id = NULL;
-
-    if (strncmp(key, "alias/", strlen("alias/")) != 0) {
-        return key;
-    }
-    const enum errc code = view_alias(check->task->view, checks->config->account, key, &key_id);
-    check->code = check->code == OK ? code : check->code;
-    key = key_id != NULL ? arena_strdup(check->task->arena, key_id) : NULL;
-    free(key_id);
-    return key;
-}
-
-/* Returns true if a caller has chosen a key for the secret's replica in `region`. */
-static bool has_chosen_key(struct member_check *check, const Redoubt__Secret *secret,
-                           const char *region) {
-    const struct group_checks *checks = check->task->work;
-    const Redoubt__GroupReplica *replica = grouped_replica(secret->group, region);
-    Redoubt__Link *link = NULL;
-    const enum errc code =
-        view_link(check->task->view, checks->config->account, secret->name, region, &link);
-    const bool has_key = (link != NULL && link->kms_key_id != NULL) ||
-                         (replica != NULL && replica->kms_key_id != NULL);
-
-    check->code = check->code == OK ? code : check->code;
-    redoubt__link__free_unpacked(link, NULL);
-    return has_key;
-}
-
-/* Returns true if the group owns the key, or is about to. `key_id` may be NULL. */
-static bool is_group_key(struct member_check *check, const char *key_id) {
-    const struct group_checks *checks = check->task->work;
-    AUTO(key_release) Redoubt__Key *key = NULL;
-    const enum errc code = view_owned_key(check->task->view, check->present, key_id, &key);
-    bool is_found = key != NULL;
-
-    check->code = check->code == OK ? code : check->code;
-    for (size_t i = 0; !is_found && i < checks->n_new_keys; i++) {
-        is_found = texts_are_equal(checks->new_keys[i], key_id);
-    }
-    return is_found;
-}
-
-static bool need_alias(void *arg, const char *alias, const char *key_id) {
-    struct member_check *check = arg;
-
-    if (!is_group_key(check, key_id)) {
-        return check->code == OK;
-    }
-    if (check->needs.n_kept_names == ALIASES_MAX) {
-        check->out.is_partial = op_bool(true);
-        return false;
-    }
-    char *pair = arena_printf(check->task->arena, "%s=%s", key_id, alias);
-
-    check->needs.kept_names[check->needs.n_kept_names] = pair;
-    check->needs.n_kept_names += pair != NULL ? 1 : 0;
-    return pair != NULL;
-}
-
-static void need_key(struct member_check *check, const Redoubt__Secret *secret,
-                     const char *region) {
-    const struct task *task = check->task;
-    const struct group_checks *checks = task->work;
-    const char *key = kms_key_or_default(secret->kms_key_id);
-    struct alias_search search = {.task = task};
-
-    if (key == NULL || is_listed(check->needs.keys, check->needs.n_keys, region, key) ||
-        has_chosen_key(check, secret, region) ||
-        (secret->group != NULL && secret->group->key_id != NULL) ||
-        (checks->config->owns_keys && is_group_key(check, key_id_of(check, key)))) {
-        return;
-    }
-    search.need = need_new(check, check->needs.keys, &check->needs.n_keys, region, key);
-    if (search.need == NULL) {
-        return;
-    }
-    Redoubt__RegionalName named = {.region = op_lend(checks->primary), .name = op_lend(key)};
-    const Redoubt__Grouped ungrouped = {.key = &named};
-    const Redoubt__Grouped *grouped = secret->group != NULL ? secret->group : &ungrouped;
-    const char *there = NULL;
-
-    search.key_id = key_id_of(check, key);
-    if (group_key_in(checks->config, grouped, region, &there) && there != NULL) {
-        need_add_name(task->arena, search.need, region, there);
-        if (!group_key_is_implied(grouped, region, there)) {
-            return;
-        }
-    }
-    if (search.key_id != NULL && check->code == OK) {
-        add_key_hint(&search, search.key_id);
-        check->code = view_each_alias(task->view, checks->config->account, "", note_alias, &search);
-    }
-}
-
-static void need_function(struct member_check *check, const Redoubt__Rotation *rotation,
-                          const char *region) {
-    struct arena *arena = check->task->arena;
-    Redoubt__GroupMapping *need =
-        rotation != NULL && rotation->enabled && rotation->function_arn != NULL &&
-                !managed_is(rotation->function_arn) && /* every node has the built-in rotations */
-                !is_listed(check->needs.functions, check->needs.n_functions, region,
-                           rotation->function_arn)
-            ? need_new(check, check->needs.functions, &check->needs.n_functions, region,
-                       rotation->function_arn)
-            : NULL;
-    const struct group_checks *checks = check->task->work;
-    char room[FUNCTION_ARN_ROOM];
-
-    if (need != NULL) {
-        need_add_name(arena, need, region,
-                      group_function_in(checks->config, rotation->function_arn, region, room));
-    }
-}
-
 static bool is_checked(const struct group_checks *checks, const char *region) {
     return strcmp(region, checks->primary) != 0 &&
            (checks->newcomer == NULL || strcmp(region, checks->newcomer) == 0);
@@ -300,7 +96,7 @@ static void check_secret_of_member(struct member_check *check, const Redoubt__Se
     const char *here = check->task->service->region;
     Redoubt__Link *link = NULL;
 
-    check->code =
+    check->needs.code =
         view_link(check->task->view, checks->config->account, secret->name, checks->primary, &link);
     if (link != NULL) {
         OBJECT(check,
@@ -316,39 +112,10 @@ static void check_secret_of_member(struct member_check *check, const Redoubt__Se
     redoubt__link__free_unpacked(link, NULL);
 }
 
-/* UpdateSecret leaves a value under its former key if the caller may not decrypt it. The members
- * would store that value under the key that this caller has chosen. An alias is exempt, because
- * moving it to a new key is the ordinary way to rotate a key by hand. */
-static void check_current_key(struct member_check *check, const Redoubt__Secret *secret) {
-    const struct group_checks *checks = check->task->work;
-    const Redoubt__Version *current = version_labelled(secret, STAGE_CURRENT);
-    const char *name = kms_key_or_default(secret->kms_key_id);
-    AUTO(text_release) char *key_id = NULL;
-    struct err ignored;
-
-    if (current == NULL || current->key_id == NULL || secret->group != NULL ||
-        (name != NULL && strncmp(group_key_short(name), "alias/", strlen("alias/")) == 0) ||
-        vault_resolve_any_key(check->task->view, checks->config->account, name, &key_id,
-                              &ignored) != OK) {
-        return;
-    }
-    bool is_under_key = strcmp(current->key_id, key_id) == 0;
-
-    for (size_t i = 0; !is_under_key && i < current->n_other_key_ids; i++) {
-        is_under_key = strcmp(current->other_key_ids[i], key_id) == 0;
-    }
-    if (!is_under_key) {
-        OBJECT(check,
-               "The current value of %s is under the KMS key %s, but the secret names another key. "
-               "Call UpdateSecret with the right KmsKeyId, as a user who may decrypt the value.",
-               secret->name, current->key_id);
-    }
-}
-
 static bool has_secret_already(const struct member_check *check, const Redoubt__Secret *secret,
                                const char *region) {
-    return secret->group != NULL && check->present != NULL &&
-           group_find_member(check->present->config, region) != NULL;
+    return secret->group != NULL && check->needs.present != NULL &&
+           group_find_member(check->needs.present->config, region) != NULL;
 }
 
 static bool check_secret(void *arg, const Redoubt__Secret *secret) {
@@ -359,33 +126,32 @@ static bool check_secret(void *arg, const Redoubt__Secret *secret) {
 
     if (is_own && is_primary(check->task)) {
         check->out.secrets.value++;
-        check_current_key(check, secret);
         for (size_t i = 0; i < checks->config->n_members; i++) {
             const char *region = checks->config->members[i]->region;
 
             if (is_checked(checks, region) && !has_secret_already(check, secret, region)) {
-                need_key(check, secret, region);
-                need_function(check, secret->rotation, region);
+                group_needs_add_secret(&check->needs, secret, region);
             }
         }
     } else if (is_own && secret->group == NULL) {
         check_secret_of_member(check, secret);
     }
     (void)snprintf(check->after, sizeof(check->after), "%s", secret->name);
-    return check->code == OK && ++check->scanned < LIMIT_LIST_SCAN;
+    return check->needs.code == OK && ++check->scanned < LIMIT_LIST_SCAN;
 }
 
 /* --- A member's keys and functions --- */
 
-static bool has_usable_key(struct member_check *check, const char *name) {
+static bool has_usable_key(struct member_check *check, const char *name, bool in_any_state) {
     const struct group_checks *checks = check->task->work;
-    const char *key_id = key_id_of(check, name);
+    const char *key_id = group_needs_key_id(&check->needs, name);
     Redoubt__Key *key = NULL;
 
-    if (key_id != NULL && check->code == OK) {
-        check->code = view_key(check->task->view, checks->config->account, key_id, &key);
+    if (key_id != NULL && check->needs.code == OK) {
+        check->needs.code = view_key(check->task->view, checks->config->account, key_id, &key);
     }
-    const bool is_usable = key != NULL && key->state == REDOUBT__KEY_STATE__KEY_ENABLED;
+    const bool is_usable =
+        key != NULL && (in_any_state || key->state == REDOUBT__KEY_STATE__KEY_ENABLED);
     redoubt__key__free_unpacked(key, NULL);
     return is_usable;
 }
@@ -398,9 +164,20 @@ static void check_key(struct member_check *check, const Redoubt__GroupMapping *n
     const struct group_checks *checks = check->task->work;
 
     for (size_t i = 1; i < need->n_names; i++) {
-        if (has_usable_key(check, need->names[i]->name)) {
+        if (has_usable_key(check, need->names[i]->name, group_need_is_former(need))) {
             return;
         }
+    }
+    if (group_need_is_former(need)) {
+        const char *key = need->names[0]->name + strlen(GROUP_NEED_FORMER),
+                   *here = need->names[0]->region;
+
+        OBJECT(check,
+               "Secrets in %s have versions under their former KMS key %s, and %s has no key for "
+               "them. Add that key to the group with --add-key %s, or map it with --map-key "
+               "%s=%s,%s=KEY.",
+               checks->primary, key, here, key, checks->primary, key, here);
+        return;
     }
     OBJECT(check,
            "Secrets in %s use the KMS key %s, and %s has no enabled key %s%s. %s with --map-key, "
@@ -415,7 +192,7 @@ static void check_alias(struct member_check *check, const char *pair) {
     const char *here = check->task->service->region;
     const size_t id_len = strcspn(pair, "=");
     const char *alias = pair[id_len] != '\0' ? pair + id_len + 1 : "alias/";
-    const char *key_id = key_id_of(check, alias);
+    const char *key_id = group_needs_key_id(&check->needs, alias);
 
     if (key_id != NULL && (strlen(key_id) != id_len || strncmp(key_id, pair, id_len) != 0)) {
         OBJECT(check,
@@ -423,6 +200,24 @@ static void check_alias(struct member_check *check, const char *pair) {
                "own. Delete one of the two aliases.",
                here, alias, checks->primary, here);
     }
+}
+
+/* The primary has not listed its aliases from this name on, so any of them could replace `alias`.
+ */
+static bool check_unlisted_alias(void *arg, const char *alias, const char *key_id) {
+    struct member_check *check = arg;
+    const struct group_checks *checks = check->task->work;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+
+    check->needs.code = view_key(check->task->view, checks->config->account, key_id, &key);
+    if (key != NULL && key->is_customers && !key_is_from_group(key, checks->id) &&
+        strcmp(alias, checks->needs->prefix) >= 0) {
+        OBJECT(check,
+               "The keys of %s have more than %d aliases, so the alias %s of %s could not be "
+               "compared with them. Delete that alias, and create it again afterwards.",
+               checks->primary, GROUP_ALIASES_MAX, alias, check->task->service->region);
+    }
+    return check->needs.code == OK;
 }
 
 static task_fn probe_next_function;
@@ -467,7 +262,7 @@ static enum errc scan_secrets(struct task *task) {
     check->scanned = 0;
     enum errc code = view_each_prefixed(task->view, checks->config->account, checks->config->prefix,
                                         after, check_secret, check);
-    if (code == OK && check->code == OK && check->scanned == LIMIT_LIST_SCAN) {
+    if (code == OK && check->needs.code == OK && check->scanned == LIMIT_LIST_SCAN) {
         return task_pause(task, 0, scan_secrets);
     }
     for (size_t i = 0; i < checks->needs->n_keys; i++) {
@@ -478,13 +273,19 @@ static enum errc scan_secrets(struct task *task) {
     for (size_t i = 0; i < checks->needs->n_kept_names; i++) {
         check_alias(check, checks->needs->kept_names[i]);
     }
+    if (code == OK && check->needs.code == OK && checks->needs->prefix != NULL) {
+        code =
+            view_each_alias(task->view, checks->config->account, "", check_unlisted_alias, check);
+    }
     if (code == OK && is_primary(task) && checks->config->owns_keys) {
-        code = view_each_alias(task->view, checks->config->account, "", need_alias, check);
+        code = group_needs_add_aliases(&check->needs);
     }
-    if (code != OK || check->code != OK) {
-        return code != OK ? code : check->code;
+    if (code != OK || check->needs.code != OK) {
+        return code != OK ? code : check->needs.code;
     }
-    check->out.needs = is_primary(task) ? op_pack(task->arena, &check->needs.base) : NULL;
+    check->out.needs = is_primary(task) ? op_pack(task->arena, &check->needs.list.base) : NULL;
+    check->out.is_partial = op_bool(check->needs.is_partial);
+    check->out.needs_former_keys = op_bool(check->needs.needs_former_keys);
     return probe_next_function(task);
 }
 
@@ -571,12 +372,8 @@ static enum errc check_here(struct task *task, task_fn *then) {
                                            .secrets = op_int(0),
                                            .level = op_int(task_status(task)->level)},
                                    .groups = groups,
-                                   .present = groups_find_id(groups, checks->id),
                                    .then = then};
-    redoubt__group_config__init(&check->needs);
-    check->needs.keys = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
-    check->needs.functions = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
-    check->needs.kept_names = arena_alloc(task->arena, ALIASES_MAX * sizeof(char *));
+    group_needs_init(&check->needs, task, groups_find_id(groups, checks->id));
     code = task->arena->failed
                ? ERR_NO_MEMORY
                : admin_list_new(task, &check->out.obstacles, &group_obstacle_shape, OBSTACLES_MAX);
@@ -596,14 +393,18 @@ static bool needs_are_readable(Redoubt__GroupMapping *const *needs, size_t n) {
     return true;
 }
 
+/* Returns NULL if the text cannot be read. */
 static const Redoubt__GroupConfig *needs_of(struct task *task, const char *text) {
+    if (text == NULL || text[0] == '\0') {
+        return &no_needs;
+    }
     const Redoubt__GroupConfig *needs =
         op_unpack(task->arena, &redoubt__group_config__descriptor, text);
 
     return needs != NULL && needs_are_readable(needs->keys, needs->n_keys) &&
                    needs_are_readable(needs->functions, needs->n_functions)
                ? needs
-               : &no_needs;
+               : NULL;
 }
 
 static enum errc reply_checked(struct task *task) {
@@ -622,8 +423,10 @@ static enum errc check_group_member(struct task *task) {
     checks->config = op_unpack(task->arena, &redoubt__group_config__descriptor, in->document);
     checks->primary = in->region;
     checks->needs = needs_of(task, in->needs);
-    if (!group_config_is_valid(checks->config) || !region_name_is_valid(in->region)) {
-        return err_set(task->err, ERR_MALFORMED, "\"document\" must be a group's configuration.");
+    if (!group_config_is_valid(checks->config) || !region_name_is_valid(in->region) ||
+        checks->needs == NULL) {
+        return err_set(task->err, ERR_MALFORMED,
+                       "\"document\" and \"needs\" must be configurations of a group.");
     }
     return check_here(task, reply_checked);
 }
@@ -652,10 +455,6 @@ static void collect(struct task *task, const struct out *out) {
         checks->id = admin_id(out->id);
         checks->exists = true;
     }
-    if (out->needs != NULL) {
-        checks->needs = needs_of(task, out->needs);
-        checks->n_secrets = out->secrets.value;
-    }
 }
 
 static void collect_failure(struct task *task, const char *region, const char *reason) {
@@ -674,7 +473,27 @@ const char *group_level_obstacle(struct task *task, const char *region) {
 static void collect_member(struct task *task, const char *region, const struct out *out) {
     struct group_checks *checks = task->work;
 
+    const Redoubt__GroupConfig *needs = needs_of(task, out->needs);
+
     collect(task, out);
+    if (needs == NULL) {
+        collect_failure(task, region, "The region's answer cannot be read.");
+    } else if (out->needs != NULL) {
+        checks->needs = needs;
+        checks->n_secrets = out->secrets.value;
+        checks->needs_former_keys = out->needs_former_keys.value;
+    }
+    if (checks->needs_former_keys && out->level.value < LEVEL_OF_FORMER_KEYS) {
+        collect_failure(
+            task, region,
+            arena_printf(
+                task->arena,
+                "%s is below level %d, which every member needs if secrets have versions "
+                "under former KMS keys that the group does not own, or if the group's keys "
+                "have more than %d aliases. Upgrade that region, and run `redoubt node "
+                "raise-level` in it.",
+                region, LEVEL_OF_FORMER_KEYS, GROUP_ALIASES_MAX));
+    }
     if (checks->lowest_level == 0 || out->level.value < checks->lowest_level) {
         checks->lowest_level = out->level.value > 0 ? out->level.value : LEVEL_OF_GROUPS;
     }

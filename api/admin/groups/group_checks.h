@@ -38,6 +38,7 @@ struct group_checks {
     bool exists;       /* the primary has exactly this group already, and `id` is now its id */
 
     const Redoubt__GroupConfig *needs;
+    bool needs_former_keys; /* see struct group_needs */
     struct member_check *here;
     task_fn *then;
 };

@@ -560,12 +560,15 @@ static enum errc update_surveyed(struct task *task) {
         FIELD_SET(checks->config, is_customized, true);
     }
     code = change_members(task, checks->config);
+    code = code == OK ? group_names_apply(task, &names, checks->config) : code;
     if (code == OK && in->trusts_restarts.present) {
+        if (!group->config->has_trusts_restarts && primary->level >= LEVEL_OF_OLD_GROUP_MARKS) {
+            FIELD_SET(checks->config, predates_names, true);
+        }
         FIELD_SET(checks->config, trusts_restarts, in->trusts_restarts.value);
         code = task_require_level(task, LEVEL_OF_TRUSTED_RESTARTS, "--trust-restarts");
     }
     code = code == OK && widens(in) ? group_scope_widen(task, checks, in->prefix) : code;
-    code = code == OK ? group_names_apply(task, &names, checks->config) : code;
     code = code == OK ? complete_config(task, checks->config) : code;
     code = code == OK ? check_new_options(task) : code;
     if (code != OK) {

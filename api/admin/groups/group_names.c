@@ -9,7 +9,7 @@ static enum errc check_change(struct task *task, const struct group_names_change
                               const Redoubt__GroupConfig *config) {
     const char *kept = change->kept, *dropped = change->dropped;
 
-    if (kept[0] != '\0' && !group_had_member(config, kept)) {
+    if (kept[0] != '\0' && strcmp(kept, change->removed) != 0 && !group_had_member(config, kept)) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "%s is not a former member of the group %s, so its name cannot be kept.",
                        kept, config->name);
@@ -47,8 +47,10 @@ static enum errc keep(struct task *task, Redoubt__GroupConfig *config, const cha
 enum errc group_names_apply(struct task *task, const struct group_names_change *change,
                             Redoubt__GroupConfig *config) {
     char **names = arena_alloc(task->arena, LIMIT_GROUP_MEMBERS * sizeof(*names));
-    const bool keeps_removed = change->primary_level >= LEVEL_OF_KEPT_NAMES &&
-                               strcmp(change->removed, change->dropped) != 0;
+    const bool keeps_removed =
+        change->primary_level >= LEVEL_OF_KEPT_NAMES &&
+        strcmp(change->removed, change->dropped) != 0 &&
+        (group_keeps_names_unasked(config) || strcmp(change->removed, change->kept) == 0);
     enum errc code = names != NULL ? check_change(task, change, config) : ERR_NO_MEMORY;
     size_t n = 0;
 

@@ -10,7 +10,9 @@
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/former_keys.h"
 #include "storage/groups/group_keys.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/vault.h"
 
 /* `document` is the conflict's secret with only its current version, and `value` is that version's
@@ -79,6 +81,16 @@ static enum errc propose_import(struct task *task, Redoubt__SecretImport *import
     return task_propose(task, COMMAND_SECRET_IMPORT, &command.base, record_restored);
 }
 
+static Redoubt__RegionalName *former_key_of(const struct restoration *work) {
+    return work->kept.group != NULL ? work->kept.versions[0]->former_key : NULL;
+}
+
+static bool is_group_key(const struct task *task, const Redoubt__Group *group, const char *name) {
+    AUTO(key_release) Redoubt__Key *key = NULL;
+
+    return view_owned_key(task->view, group, name, &key) == OK && key != NULL;
+}
+
 /* Finds the secret, which may be absent, and the KMS key for its new version. */
 static enum errc find_destination(struct task *task, Redoubt__Secret **ret, const char **ret_key) {
     const struct restoration *work = task->work;
@@ -99,9 +111,18 @@ static enum errc find_destination(struct task *task, Redoubt__Secret **ret, cons
                        work->kept.name);
     }
     *ret_key = *ret != NULL ? (*ret)->kms_key_id : NULL;
-    if (*ret != NULL ||
-        (work->kept.group != NULL ? group_key_in(group->config, work->kept.group, here, ret_key)
-                                  : work->kept.kms_key_id == NULL)) {
+    if (former_key_of(work) != NULL) {
+        const Redoubt__Grouped former =
+            grouped_under_former_key(work->kept.group, work->kept.versions[0]);
+
+        *ret_key = former.key != NULL ? former.key->name : NULL;
+        if (is_group_key(task, group, *ret_key) ||
+            group_key_in(group->config, &former, here, ret_key)) {
+            return OK;
+        }
+    } else if (*ret != NULL || (work->kept.group != NULL
+                                    ? group_key_in(group->config, work->kept.group, here, ret_key)
+                                    : work->kept.kms_key_id == NULL)) {
         return OK;
     }
     return err_set(task->err, ERR_INVALID_REQUEST,
@@ -139,6 +160,8 @@ static enum errc store_value(struct task *task) {
     if (code != OK || present == NULL) {
         return code != OK ? code : propose_import(task, message, value, key);
     }
+    value->former_key =
+        task_status(task)->level >= LEVEL_OF_FORMER_KEYS ? former_key_of(work) : NULL;
     ((Redoubt__SecretPut *)message)->value = value;
     return task_propose(task, command.type, command.message, record_restored);
 }
@@ -146,6 +169,7 @@ static enum errc store_value(struct task *task) {
 static bool kept_is_readable(const Redoubt__Secret *kept) {
     return kept != NULL && text_is_within(kept->name, 1, LIMIT_NAME) && kept->suffix != NULL &&
            suffix_is_valid(kept->suffix) && kept->n_versions == 1 && kept->versions[0]->has_kind &&
+           former_key_is_valid(kept->versions[0]->former_key) &&
            (kept->group == NULL || grouped_is_valid(kept->group));
 }
 

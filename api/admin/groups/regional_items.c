@@ -3,15 +3,18 @@
 #include "api/status/at_risk.h"
 #include "model/secret_id.h"
 #include "state/commands/secret_ops.h"
+#include "storage/former_keys.h"
 #include "storage/groups/group_keys.h"
+#include "storage/kms_regions.h"
 
 enum { PAGE = 1000 }; /* keys or secrets that one request examines */
 
 #define IN(X) IN_ACCOUNT(X) IN_REGION(X, F_NONE) IN_AFTER(X)
 OP_IN(IN)
 
-/* `key` is the id or the alias by which the secret names its key. */
-#define SECRET(X) OUT_MEMBER(X, STR, name) OUT_MEMBER(X, STR, key)
+/* `key` is the id or the alias by which the secret names its key. `former_keys` has the ids of the
+ * account's other single-Region keys under which the secret has versions. */
+#define SECRET(X) OUT_MEMBER(X, STR, name) OUT_MEMBER(X, STR, key) OUT_MEMBER(X, STRS, former_keys)
 DECLARE_SHAPE_STRUCT(part, SECRET)
 OP_SHAPE(secret, struct part, OP_FIELD_PART, SECRET)
 
@@ -26,6 +29,7 @@ struct listing {
     struct task *task;
     Redoubt__Groups *groups;
     size_t n_seen;
+    enum errc code;
 };
 
 static enum errc check_request(struct task *task) {
@@ -82,6 +86,43 @@ const struct op op_admin_list_regional_keys = {
     .admin.run = list_keys,
 };
 
+static enum errc add_former_key(struct task *task, const char *key_id, struct str_list *list) {
+    bool exists = false;
+
+    for (size_t i = 0; i < list->n; i++) {
+        if (strcmp(list->items[i], key_id) == 0) {
+            return OK;
+        }
+    }
+    const enum errc code =
+        view_has_key(task->view, ((const struct in *)task->in)->account, key_id, &exists);
+
+    if (exists && !list->present) {
+        list->items = arena_alloc(task->arena, LIMIT_GROUP_MAPPINGS * sizeof(const char *));
+        list->present = list->items != NULL;
+    }
+    if (exists && list->present && list->n < LIMIT_GROUP_MAPPINGS) {
+        list->items[list->n++] = arena_strdup(task->arena, key_id);
+    }
+    return code == OK ? op_done(task->context) : code;
+}
+
+static enum errc list_former_keys(struct task *task, const Redoubt__Secret *secret,
+                                  struct str_list *ret) {
+    AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
+    enum errc code =
+        view_secret_keys(task->view, ((const struct in *)task->in)->account, secret, &keys);
+
+    for (size_t i = 0; code == OK && i < secret->n_versions; i++) {
+        const char *key = kms_key_or_default(version_former_key(&keys, secret->versions[i]));
+
+        if (key != NULL && strchr(key, ':') == NULL && !kms_id_is_multi_region(key)) {
+            code = add_former_key(task, key, ret);
+        }
+    }
+    return code;
+}
+
 static bool list_secret(void *arg, const Redoubt__Secret *secret) {
     struct listing *listing = arg;
     struct task *task = listing->task;
@@ -92,11 +133,14 @@ static bool list_secret(void *arg, const Redoubt__Secret *secret) {
     if (secret->replica_of == NULL && secret->account_origin == NULL &&
         groups_find_secret(listing->groups, ((const struct in *)task->in)->account, secret->name) ==
             NULL) {
-        ((struct part *)list->items)[list->n++] = (struct part){
-            .name = name,
-            .key = key != NULL ? arena_strdup(task->arena, group_key_short(key)) : NULL};
+        struct part *row = &((struct part *)list->items)[list->n++];
+
+        *row = (struct part){.name = name,
+                             .key = key != NULL ? arena_strdup(task->arena, group_key_short(key))
+                                                : NULL};
+        listing->code = list_former_keys(task, secret, &row->former_keys);
     }
-    return goes_on(listing, name);
+    return listing->code == OK && goes_on(listing, name);
 }
 
 static enum errc list_secrets(struct task *task) {
@@ -115,6 +159,7 @@ static enum errc list_secrets(struct task *task) {
                ? view_each_prefixed(task->view, in->account, "", in->after != NULL ? in->after : "",
                                     list_secret, &listing)
                : code;
+    code = code == OK ? listing.code : code;
     return code == OK ? op_done(task->context) : code;
 }
 

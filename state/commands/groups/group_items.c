@@ -64,7 +64,8 @@ static bool has_value(const struct arrival *arrival, const Redoubt__Version *the
 
     if (mine == NULL || strcmp(local->suffix, arrival->item->suffix) != 0 ||
         !texts_are_equal(kms_key_or_default(local->kms_key_id),
-                         arrival->item->secret->kms_key_id)) {
+                         arrival->item->secret->kms_key_id) ||
+        (local->group != NULL && mine->former_key != NULL && theirs->former_key == NULL)) {
         return false;
     }
     if (local->group == NULL) {
@@ -111,6 +112,7 @@ static Redoubt__Secret *record_new(const struct arrival *arrival, const Redoubt_
         shipped_localize(version, shipped_value(item->values, item->n_values, version->id), base);
         version->has_group_stamp = item->secret->versions[i]->has_group_stamp;
         version->group_stamp = item->secret->versions[i]->group_stamp;
+        version_set_former_key(version, item->secret->versions[i]->former_key);
     }
     if (brings_suspect(arrival)) {
         FIELD_SET(secret->group, stamp, 0);

@@ -6,9 +6,11 @@
 #include "state/commands/links.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
+#include "storage/former_keys.h"
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_role.h"
 #include "storage/groups/owned_keys.h"
+#include "storage/vault.h"
 
 #include <string.h>
 
@@ -71,6 +73,60 @@ void group_note_key(struct txn *txn, const struct apply_context *context, Redoub
 
     CHECK(view_owned_key(txn_view(txn), context->group, name, &key) == OK);
     set_key_id(secret, key);
+}
+
+/* Marks the versions that the secret's key does not decrypt. A version that is new to the group
+ * gets the id of its key. Otherwise it gets `before`, the name by which the members have found
+ * their keys for it, unless it has a mark already. */
+static void mark_former_keys(struct txn *txn, const struct apply_context *context,
+                             Redoubt__Secret *secret, const Redoubt__RegionalName *before) {
+    AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
+
+    if (context->level < LEVEL_OF_FORMER_KEYS) {
+        return;
+    }
+    CHECK(view_secret_keys(txn_view(txn), context->group->config->account, secret, &keys) == OK);
+    for (size_t i = 0; i < secret->n_versions; i++) {
+        Redoubt__Version *version = secret->versions[i];
+        Redoubt__RegionalName own = REDOUBT__REGIONAL_NAME__INIT;
+
+        own.region = (char *)(uintptr_t)context->region;
+        own.name = (char *)(uintptr_t)version_former_key(&keys, version);
+        if (before == NULL) {
+            version_set_former_key(version, own.name != NULL ? &own : NULL);
+        } else if (own.name != NULL && version->former_key == NULL) {
+            version_set_former_key(version, before);
+        }
+    }
+}
+
+void group_pin_member_keys(struct txn *txn, const struct apply_context *context,
+                           Redoubt__Secret *secret) {
+    group_note_key(txn, context, secret, NULL);
+    mark_former_keys(txn, context, secret, NULL);
+}
+
+void group_change_key(struct txn *txn, const struct apply_context *context, Redoubt__Secret *secret,
+                      const char *signed_key) {
+    Redoubt__RegionalName by_default = REDOUBT__REGIONAL_NAME__INIT;
+
+    if (context->group == NULL) {
+        return;
+    }
+    const Redoubt__Grouped *grouped = grouped_of(secret);
+
+    by_default.region = (char *)(uintptr_t)context->region;
+    by_default.name = (char *)(uintptr_t)VAULT_DEFAULT_ALIAS;
+    mark_former_keys(txn, context, secret, grouped->key != NULL ? grouped->key : &by_default);
+    group_note_key(txn, context, secret, signed_key);
+    /* A member that kept a key of its own would ignore DisableKey and the policy of the group's
+     * key. */
+    for (size_t i = 0; i < grouped->n_replicas; i++) {
+        if (context->level >= LEVEL_OF_UNIFIED_KEYS && grouped->key_id != NULL &&
+            group_serves_region(context, grouped->replicas[i]->region)) {
+            text_set(&grouped->replicas[i]->kms_key_id, NULL);
+        }
+    }
 }
 
 /* The current value must be under that key already. Otherwise somebody who has moved an alias could

@@ -91,6 +91,9 @@ bool region_clock_ask(struct region_clock *clock, int64_t *ret_ms) {
     return !fake.is_timeless;
 }
 
+void region_clock_allow_removals(struct region_clock *clock, bool is_believed) {
+}
+
 bool node_is_current_leader(const struct node *node) {
     return fake.is_leader;
 }

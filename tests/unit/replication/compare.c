@@ -627,7 +627,7 @@ static void test_answers_to_something_else_are_refused(void **state) {
 static void test_every_field_was_thought_of(void **state) {
     assert_int_equal(COMPARE_FORM, 1);
     assert_int_equal(redoubt__secret__descriptor.n_fields, 26);
-    assert_int_equal(redoubt__version__descriptor.n_fields, 10);
+    assert_int_equal(redoubt__version__descriptor.n_fields, 11);
     assert_int_equal(redoubt__rotation__descriptor.n_fields, 10);
     assert_int_equal(redoubt__tag__descriptor.n_fields, 2);
 }

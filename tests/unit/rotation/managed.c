@@ -47,6 +47,10 @@ int64_t region_clock_date_ms(const struct region_clock *clock) {
     return KIT_NOW;
 }
 
+bool region_clock_may_remove(const struct region_clock *clock, int64_t date_ms) {
+    return true;
+}
+
 enum errc database_run(const struct database_task *task, const atomic_bool *is_cancelled,
                        struct err *err) {
     static const char *const acts[DATABASE_ACTS] = {"log-in", "prepare", "change", "end-former",

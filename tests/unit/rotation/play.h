@@ -111,6 +111,10 @@ bool region_clock_reaches(const struct region_clock *clock, int64_t date_ms) {
     return !atomic_load(&fake.is_far);
 }
 
+bool region_clock_may_remove(const struct region_clock *clock, int64_t date_ms) {
+    return region_clock_reaches(clock, date_ms);
+}
+
 bool managed_is(const char *arn) {
     return strcmp(arn, "redoubt-single-user") == 0;
 }

@@ -461,8 +461,9 @@ static void test_crowd_at_the_end(void **state) {
 static void test_a_position_without_a_time(void **state) {
     static const uint64_t seqs[] = {10, 15, 20, 35};
     static const size_t later[] = {2, 2, 1, 0};
-    const struct list_query query = query_of(LIST_BY_CREATED, NULL, 0);
+    struct list_query query = query_of(LIST_BY_CREATED, NULL, 0);
 
+    query.is_by_seq = true;
     put(10, "a", NULL, NULL, NULL);
     put(20, "b", NULL, NULL, NULL);
     put(30, "c", NULL, NULL, NULL);
@@ -472,7 +473,6 @@ static void test_a_position_without_a_time(void **state) {
         struct list_cursor cursor = {.at = {.is_set = true, .seq = seqs[i]}, .effort = UINT64_MAX};
         struct counter counter = {.n = 0};
 
-        assert_int_equal(view_list_date_position(view, index_accounts[0], &cursor.at), OK);
         assert_int_equal(view_list(view, index_accounts[0], &query, &cursor, count, &counter), OK);
         assert_int_equal(counter.n, later[i]);
     }

@@ -415,9 +415,10 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
 #define GROUP_OPTIONS "acks:s,automatic:b,preferred:[s],reads:s,takes_keys:b,owns_keys:b"
 #define GROUP_CHANGED                                                                              \
     "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
-    "s,reason:s}]," GROUP_OPTIONS ",kept_names:[s],turned_off:[s],witnesses:[s]}"
+    "s,reason:s}]," GROUP_OPTIONS ",kept_names:[s],keeps_names:b,turned_off:[s],witnesses:[s]}"
 #define GROUP_SUMMARY                                                                              \
-    "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,kept_names:[s],is_leaving:"             \
+    "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,kept_names:[s],keeps_names:b,is_"       \
+    "leaving:"                                                                                     \
     "b," GROUP_OPTIONS ",trusts_restarts:b,witnesses:[s]"
 #define GROUP_MOVED                                                                                \
     "{group:s,primary:s,former_primary:s,epoch:n,method:s,is_moved:b,is_pending:b,can_move:b,"     \
@@ -558,7 +559,8 @@ static const struct pinned_op {
      "{group:s!,how:s,document:s!,ordered_in:s,caller:s,principal:s}", NULL},
     {"ListKeyMatches", "POST /v1/groups/matches", "{group:s!}", "{matches:s,is_partial:b}"},
     {"CheckGroupMember", "POST /v1/groups/check", "{id:s,region:s!,document:s!,needs:s}",
-     "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs:s,is_partial:b,id:s,level:n}"},
+     "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs_former_keys:b,needs:s,is_partial:b,"
+     "id:s,level:n}"},
     {"ReadPromotionNotices", "POST /v1/stale/heard", "{region:s}", "{state:s,region:s,reason:s}"},
     {"ReadWaitingNotices", "POST /v1/promotions/notices", "{}", "{notices:s}"},
     {"ProbeRegion", "POST /v1/promotions/witness", "{region:s,how:s}", "{state:s}"},
@@ -594,10 +596,12 @@ static const struct pinned_op {
     {"RevokeMachine", "POST /v1/machines/revoke", "{account:s,name:s!}",
      "{account:s,name:s,arn:s,role:s,state:s,address:s,invited_ms:n,enrolled_ms:n,renewed_ms:n,"
      "expires_ms:n}"},
+    {"ListNameReaders", "POST /v1/groups/name-readers", "{group:s!,name:s!}",
+     "{readers:[{arn:s,secret:s}],policies:[s],is_partial:b}"},
     {"ListRegionalKeys", "POST /v1/groups/regional-keys", "{account:s,region:s,after:s}",
      "{keys:[s],next:s}"},
     {"ListRegionalSecrets", "POST /v1/groups/regional-secrets", "{account:s,region:s,after:s}",
-     "{secrets:[{name:s,key:s}],next:s}"},
+     "{secrets:[{name:s,key:s,former_keys:[s]}],next:s}"},
     {"ListSettings", "POST /v1/settings/list", "{}", "{settings:[{scope:s,name:s,value:s}]}"},
     {"ChangeSettings", "POST /v1/settings/change", "{scope:s!,document:s!,how:s}",
      "{changes:[{change:s,scope:s,name:s,value:s,former:s}],done:b}"},

@@ -39,6 +39,9 @@ int64_t region_clock_date_ms(const struct region_clock *clock) {
 bool region_clock_reaches(const struct region_clock *clock, int64_t date_ms) {
     return fake.region_ms != 0 && date_ms <= fake.region_ms;
 }
+bool region_clock_may_remove(const struct region_clock *clock, int64_t date_ms) {
+    return region_clock_reaches(clock, date_ms);
+}
 enum errc root_key_manager_ask(struct root_key_manager *manager, struct root_ask *ask) {
     static const uint8_t root[KEYRING_KEY] = {7}; /* as in past.h */
 
