@@ -9,14 +9,14 @@ from programs import cached, run
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RELEASES = {"0.1.0": "2492df2", "0.2.0": "dc661de1", "0.3.0": "da625082"}  # the oldest first
 PREVIOUS = list(RELEASES)[-1]
-UNNUMBERED = "4f649b06"  # this commit follows 0.3.0, and counts as released too
+UNNUMBERED, OF_LEVEL_12 = "4f649b06", "e472c3b1"  # these commits follow 0.3.0, and count as released too
 
 
 def release_binary(version: str) -> str:
     """Returns the path of the release's program. REDOUBT_FORMER_BINARY replaces the previous release, for example with a build of main."""
     if version == PREVIOUS and "REDOUBT_FORMER_BINARY" in os.environ:
         return os.environ["REDOUBT_FORMER_BINARY"]
-    commit = version if version == UNNUMBERED else RELEASES[version]
+    commit = version if version in (UNNUMBERED, OF_LEVEL_12) else RELEASES[version]
 
     def build(folder: pathlib.Path) -> None:
         source = folder / "source"

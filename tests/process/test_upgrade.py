@@ -12,7 +12,8 @@ import groups
 from cluster import BINARY, LEVEL, Cluster, eventually
 from groups import EAST, EUROPE, WEST
 from identity_load import IdentityLoad
-from releases import RELEASES, UNNUMBERED, release_binary
+from key_boundaries import PAIRS, Site
+from releases import OF_LEVEL_12, RELEASES, UNNUMBERED, release_binary
 from runbook import REGION, SEED, Load, assert_same_on, members, region, status, wait_voter
 
 NEXT, AFTER_NEXT = (str(pathlib.Path(BINARY).parent / "tests" / "process" / f"redoubt_ahead_{n}") for n in (1, 2))
@@ -67,7 +68,7 @@ def start_by_itself(cluster, load, node, data):
     cluster.stop(node)
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", [*RELEASES, pytest.param(OF_LEVEL_12, marks=pytest.mark.tier_all)])
 def test_from_a_former_release(release):
     """What was built from a former commit, and this release: one by one, back, and forth again, under load."""
     former = release_binary(release)
@@ -210,3 +211,31 @@ def test_a_list_that_crosses_an_upgrade_has_every_secret_once(order, first_is_fo
             more = {"NextToken": page.get("NextToken")}
             assert ("NextToken" in page) == (len(listed) < len(names)), listed
         assert sorted(listed) == sorted(names)
+
+
+@pytest.mark.tier_all
+@pytest.mark.parametrize("maps_key", [False, True])
+def test_members_at_level_12_keep_up_with_versions_under_former_keys(maps_key):
+    with Cluster() as cluster:
+        cluster.binaries = dict.fromkeys(cluster.regions, release_binary(OF_LEVEL_12))
+        site = Site(cluster.start())
+        keys = {region: site.key(region) for region in cluster.regions}
+        mapping = ",".join(f"{region}={arn}" for region, arn in keys.items())
+        groups.create(cluster, options=("--map-key", mapping) if maps_key else ("--add-key", keys[EAST]))
+        versions = {}
+        for name in cluster.regions:
+            cluster.stop(name)
+            del cluster.binaries[name]
+            cluster.start(name).node_command(name, "raise-level")
+            groups.wait_settled(cluster, EUROPE)
+            for primary in (EAST, EUROPE):
+                groups.switchover(cluster, primary, at=EAST)
+                client, secret = cluster.client(primary, retries=5), f"app/{name}/{primary}"
+                key = keys[primary] if maps_key else keys[EAST]
+                versions[secret] = client.create_secret(Name=secret, SecretString="first", KmsKeyId=key)["VersionId"]
+                for text in ("second", "third"):
+                    client.put_secret_value(SecretId=secret, SecretString=text)
+                client.update_secret(SecretId=secret, KmsKeyId="alias/aws/secretsmanager")
+                client.put_secret_value(SecretId=secret, SecretString="fourth")
+                groups.wait_settled(cluster, primary)
+                assert all(site.root.reads(secret, VersionId=version) == set(PAIRS) for secret, version in versions.items())
