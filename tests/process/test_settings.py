@@ -149,19 +149,23 @@ def test_a_change_needs_the_permission_in_every_region_that_would_follow_it(clus
     assert ask(cluster.endpoint(EAST), "ChangeSettings", confined, scope=EAST, document='{"audit.syslog": ""}')[0] == 200
 
 
-@pytest.mark.parametrize("words, reason", [(("unset", "audit.syslog"), "removed"), (("set", "audit.syslog=unix:/nowhere/log"), "replaced")])
-def test_a_sink_learns_that_it_is_given_up(cluster, words, reason):
-    with socket.socket(type=socket.SOCK_DGRAM) as syslog:
+@pytest.mark.parametrize("reason", ["removed", "replaced"])
+def test_a_sink_learns_that_it_is_given_up(cluster, reason):
+    """Both sinks are gone before their sockets close, because `status` remembers a failed write for a minute."""
+    with socket.socket(type=socket.SOCK_DGRAM) as syslog, socket.socket(type=socket.SOCK_DGRAM) as other:
+        other.bind(("127.0.0.1", 0))
         syslog.bind(("127.0.0.1", 0))
         syslog.settimeout(30)
         address = f"udp:127.0.0.1:{syslog.getsockname()[1]}"
         store(cluster, f"audit.syslog={address}", "--region", WEST)
         applied(cluster, "audit.syslog", address, [WEST])
-        groups.command(cluster, EAST, "config", *words, "--region", WEST)
+        store(cluster, f"audit.syslog=udp:127.0.0.1:{other.getsockname()[1]}" if reason == "replaced" else "audit.syslog=", "--region", WEST)
         for _ in cluster.nodes_of(WEST):
             while b"AuditSinkRetired" not in (message := syslog.recv(65536)):
                 pass
             assert f'"sink":"syslog","reason":"{reason}"'.encode() in message
+        groups.command(cluster, EAST, "config", "unset", "audit.syslog", "--region", WEST)
+        applied(cluster, "audit.syslog", None, [WEST])
 
 
 @pytest.mark.parametrize("line", ["credential_process = /usr/bin/touch {mark}", "web_identity_token_file = {mark}\nrole_arn = arn:aws:iam::1:role/r"])
