@@ -105,7 +105,8 @@ def test_a_profile_loses_what_the_file_removes(cluster):
     ("failover_groups:\n  apps:\n    prefix:", "line 6: a value is missing"), ("failover_groups:\n  apps:", "line 5: a value is missing"),
     ("failover_groups: {g: {prefix: ~}}", "g.prefix: This must be a string"), ("---\nsettings: {}", "line 5: a second document"),
     *((f"failover_groups: {{g: {{prefix: g/, regions: [{EAST}, {WEST}], {more}}}}}", message) for more, message in (
-        ("acks: majorty", "majorty"), ("reads: fresh", "fresh"), ("automatic: true", "need acks: majority"), ("witnesses: [eu-north-1]", "no witness"),
+        ("acks: majorty", "majorty"), ("reads: fresh", "fresh"), ("automatic: true", "need acks: majority"),
+        ("witnesses: [eu-north-1]", "no witness"),
         ("acks: majority, automatic: true", "three members"), (f"prefer: [{EUROPE}]", "not one of the group's regions"))),
     (f"failover_groups: {{g: {{prefix: g/, regions: [{EAST}, us-wset-2]}}}}", "no full region us-wset-2")])
 def test_a_mistake_is_named_before_anything_changes(cluster, section, message):
@@ -119,8 +120,9 @@ def test_a_malformed_trust_anchor_is_refused_with_its_place(cluster, entry):
     assert "roles_anywhere.trust_anchors.bad" in apply(cluster, anywhere(trust_anchors={"bad": entry}), status=1)
 
 
-@pytest.mark.parametrize("typed, stored", [("~", None), ("Null", None), ("NULL", None), ("null", None), ('"~"', "~"), ("1.10", "1.10"), ("1e3", "1e3"),
-                                           ("007", "007"), ("12345678901234567890", "12345678901234567890"), ("True", "true"), ("no", "no")])
+@pytest.mark.parametrize("typed, stored", [("~", None), ("Null", None), ("NULL", None), ("null", None), ('"~"', "~"), ("1.10", "1.10"),
+                                           ("1e3", "1e3"), ("007", "007"), ("12345678901234567890", "12345678901234567890"),
+                                           ("True", "true"), ("no", "no")])
 def test_a_value_means_what_yaml_says(cluster, typed, stored):
     for value in ("before", typed):
         apply(cluster, f"---\nsettings:\n  identity.provider_hosts: {value}\n---\n# the end\n")

@@ -113,11 +113,13 @@ class Journey:
         self.primary = to
 
     def change_key(self):
-        self.user.outcome("UpdateSecret", self.rng.choice(self.members), SecretId=self.secret.name, KmsKeyId=self.rng.choice([DEFAULT, "alias/shared"]))
+        signed, key = self.rng.choice(self.members), self.rng.choice([DEFAULT, "alias/shared"])
+        self.user.outcome("UpdateSecret", signed, SecretId=self.secret.name, KmsKeyId=key)
 
     def replicate(self):
         for region in set(REGIONS) - set(self.members) - {EAST}:
-            assert self.user.outcome("ReplicateSecretToRegions", self.primary, SecretId=self.secret.name, AddReplicaRegions=[{"Region": region}]) != "ok"
+            members = {"SecretId": self.secret.name, "AddReplicaRegions": [{"Region": region}]}
+            assert self.user.outcome("ReplicateSecretToRegions", self.primary, **members) == "AccessDeniedException", self.secret
 
     def restore(self):
         if self.primary != EAST:

@@ -611,6 +611,7 @@ def test_an_answer_repeats_the_arn_that_the_caller_has_named():
             encrypted = client.encrypt(KeyId=arn, Plaintext=b"text")
             moved = client.re_encrypt(CiphertextBlob=encrypted["CiphertextBlob"], SourceKeyId=arn, DestinationKeyId=arn)
             answers = [encrypted, moved, client.decrypt(CiphertextBlob=encrypted["CiphertextBlob"], KeyId=arn),
-                       client.generate_data_key(KeyId=arn, KeySpec="AES_256"), client.generate_data_key_without_plaintext(KeyId=arn, KeySpec="AES_256")]
+                       client.generate_data_key(KeyId=arn, KeySpec="AES_256"),
+                       client.generate_data_key_without_plaintext(KeyId=arn, KeySpec="AES_256")]
             assert {*(answer["KeyId"] for answer in answers), moved["SourceKeyId"], client.describe_key(KeyId=arn)["KeyMetadata"]["Arn"]} == {arn}
             assert client.encrypt(KeyId=arn.rpartition("/")[2], Plaintext=b"text")["KeyId"] == arn_in(signed, created)

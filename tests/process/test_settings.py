@@ -145,7 +145,8 @@ def test_a_change_needs_the_permission_in_every_region_that_would_follow_it(clus
     confined = make_user(str(cluster.config(EAST)), ACCOUNT, "confined", {"own": {"Statement": statements}})
     eventually(lambda: ask(cluster.endpoint(EAST), "ListSettings", confined)[0] == 200)
     for scope in ("all", WEST):
-        assert error_of(ask(cluster.endpoint(EAST), "ChangeSettings", confined, scope=scope, document='{"audit.syslog": ""}')) == "AccessDeniedException"
+        answer = ask(cluster.endpoint(EAST), "ChangeSettings", confined, scope=scope, document='{"audit.syslog": ""}')
+        assert error_of(answer) == "AccessDeniedException"
     assert ask(cluster.endpoint(EAST), "ChangeSettings", confined, scope=EAST, document='{"audit.syslog": ""}')[0] == 200
 
 

@@ -57,7 +57,8 @@ def test_rotations_and_sessions_recover_when_the_clock_is_right_again():
             off_until(cluster, {EAST: clock}, 0)
             eventually(lambda: client.describe_secret(SecretId="db")["LastRotatedDate"].timestamp() < time.time() + DAY, what="the repair")
             eventually(lambda: "event=clock.future_dates repaired=3 waiting=0" in cluster.tail(EAST, 10**7), what="the secret and both keys")
-            late = cluster.client(EAST, access_key=session["AccessKeyId"], secret_key=session["SecretAccessKey"], session_token=session["SessionToken"])
+            late = cluster.client(EAST, access_key=session["AccessKeyId"], secret_key=session["SecretAccessKey"],
+                                  session_token=session["SessionToken"])
             assert error_of(late.list_secrets)[0] == "ExpiredTokenException"
 
             value = client.get_secret_value(SecretId="db")["SecretString"]
