@@ -366,7 +366,8 @@ static void outlast_queue(struct trail *trail) {
     }
 }
 
-/* A sink learns that it is given up, so that its silence is not taken for an idle node. */
+/* Sends AuditSinkRetired before a sink is removed, so that its reader can tell this from an idle
+ * node. */
 static void tell_retirement(struct trail *trail, unsigned slot, bool is_replaced) {
     char data[DATA_MAX];
 

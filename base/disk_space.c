@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* Removes the last component of `path`. Returns false if the path has no parent. */
@@ -41,10 +40,14 @@ uint64_t disk_free_bytes(const char *path) {
     return (uint64_t)disk.f_bavail * disk.f_frsize;
 }
 
+uint64_t disk_free_inodes_in(const struct statvfs *disk) {
+    return disk->f_files > 0 ? (uint64_t)disk->f_favail : UINT64_MAX;
+}
+
 uint64_t disk_free_inodes(const char *path) {
     struct statvfs disk;
 
-    return statvfs(path, &disk) == 0 && disk.f_files > 0 ? (uint64_t)disk.f_favail : UINT64_MAX;
+    return statvfs(path, &disk) == 0 ? disk_free_inodes_in(&disk) : UINT64_MAX;
 }
 
 const char *disk_mount_point(const char *path, char out[PATH_MAX]) {

@@ -7,11 +7,14 @@
 
 #include <limits.h>
 #include <stdint.h>
+#include <sys/statvfs.h>
 
 /* Returns the bytes available to an unprivileged process, or UINT64_MAX if that is unknown. */
 uint64_t disk_free_bytes(const char *path);
 /* Returns how many more files fit, or UINT64_MAX if the file system has no limit or tells none. */
 uint64_t disk_free_inodes(const char *path);
+/* Returns the same number from a result of statvfs that the caller has already. */
+uint64_t disk_free_inodes_in(const struct statvfs *disk);
 /* Writes the mount point of the file system that holds `path`. Returns `out`. */
 const char *disk_mount_point(const char *path, char out[PATH_MAX]);
 

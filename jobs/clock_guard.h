@@ -1,4 +1,4 @@
-/* Decides whether the region's time can be believed after it has leapt.
+/* Decides whether to trust the region's clock after it has jumped by more than a day.
  *
  * A server believes its clock at its start. If all clocks of a region were wrongly days ahead, it
  * would delete secrets and backups too early. The guard therefore compares the region's time with

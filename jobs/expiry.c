@@ -347,8 +347,9 @@ static void submit_purge(struct jobs *jobs, const Redoubt__Overwritten *entry, i
     submit(jobs, proposal_new(COMMAND_OVERWRITTEN_PURGE, &purge.base), task->account);
 }
 
-/* Entries come in the order in which they expire, unless a wrong clock has dated one. The conflicts
- * of failover groups come last, and never expire. */
+/* Entries are ordered by their expiry, so the scan stops at the first one that is not due. It
+ * skips an entry that a wrong clock has dated in the future, because later ones may be due. The
+ * conflicts of failover groups come last, and never expire. */
 static bool purge_if_expired(void *arg, const Redoubt__Overwritten *entry) {
     const struct expiry *expiry = arg;
 

@@ -43,7 +43,8 @@ static struct config *find_next(const struct config *running, const struct confi
     return next;
 }
 
-/* A file of credentials may do more once the node's own file names it. */
+/* [backup] credentials also counts as changed if the same path moves between the stored settings
+ * and the node's file, because only the node's file may enable credential_process. */
 static bool is_changed(const struct setting *setting, const struct config *running,
                        const struct config *next) {
     return setting_compare(setting, running, next) != SETTING_SAME ||

@@ -300,7 +300,8 @@ enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt_
     enum errc code = check_under_named_key(context, secret, version);
     const char *checked = NULL;
 
-    /* Each check can cost a question, so one version stands for the next ones under its key. */
+    /* A check may need a call to the signing region, so consecutive versions under the same key
+     * are checked only once. */
     for (size_t i = 0; code == OK && version == NULL && i < secret->n_versions; i++) {
         const Redoubt__Version *old = secret->versions[i];
 

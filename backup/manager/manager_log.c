@@ -237,20 +237,8 @@ static bool is_keyring_behind(const struct backup_manager *manager) {
     return is_behind;
 }
 
-static enum errc send(struct backup_manager *manager, bool is_broken, struct err *err) {
-    enum errc code;
-
-    if (keyring_is_sealed(manager->options.keyring)) {
-        return err_set(err, ERR_SEALED, "this node is sealed, and backups need the root key");
-    }
-    code = open_archive(manager, is_broken, err);
-    if (code == OK) {
-        keep_roots(manager);
-        manager_share_keys(manager);
-    }
-    if (code != OK) {
-        return code;
-    }
+/* Returns true if the unsent entries are only heartbeats, and no backup needs them. */
+static bool may_skip_upload(struct backup_manager *manager) {
     uint64_t quiet = 0;
 
     manager_lock(manager);
@@ -263,7 +251,21 @@ static enum errc send(struct backup_manager *manager, bool is_broken, struct err
     manager_lock(manager);
     manager->quiet = waits ? quiet : 0;
     manager_unlock(manager);
-    return waits ? OK : archive_send(manager->log.archive, err);
+    return waits;
+}
+
+static enum errc send(struct backup_manager *manager, bool is_broken, struct err *err) {
+    enum errc code;
+
+    if (keyring_is_sealed(manager->options.keyring)) {
+        return err_set(err, ERR_SEALED, "this node is sealed, and backups need the root key");
+    }
+    code = open_archive(manager, is_broken, err);
+    if (code == OK) {
+        keep_roots(manager);
+        manager_share_keys(manager);
+    }
+    return code == OK && !may_skip_upload(manager) ? archive_send(manager->log.archive, err) : code;
 }
 
 uint64_t manager_send_log(void *arg) {

@@ -54,8 +54,10 @@ enum errc s3_key_check(struct s3_key_file file, const struct s3_place *place, st
     return explain(&options, credential_fetch_check(&options, err), err);
 }
 
-static bool is_for(const struct shared_key *entry, const char *path, const struct s3_place *place) {
-    return strcmp(entry->path, path) == 0 && strcmp(entry->place.url, place->url) == 0 &&
+static bool is_for(const struct shared_key *entry, const char *path, bool is_keys_only,
+                   const struct s3_place *place) {
+    return strcmp(entry->path, path) == 0 && entry->is_keys_only == is_keys_only &&
+           strcmp(entry->place.url, place->url) == 0 &&
            strcmp(entry->place.region, place->region) == 0 &&
            strcmp(entry->place.ca, place->ca) == 0;
 }
@@ -67,8 +69,7 @@ static struct aws_credentials *find_shared(const char *path, const struct s3_pla
 
     CHECK(pthread_mutex_lock(&shared.lock) == 0);
     for (size_t i = 0; found == NULL && i < shared.n; i++) {
-        found = is_for(&shared.each[i], path, place) &&
-                        shared.each[i].is_keys_only == options->is_keys_only
+        found = is_for(&shared.each[i], path, options->is_keys_only, place)
                     ? shared.each[i].credentials
                     : NULL;
     }

@@ -41,7 +41,7 @@ void node_disk_check(struct node *node) {
     }
     node->disk_looked_ms = node_now(node);
     node->disk_free = (uint64_t)fs.f_bavail * fs.f_frsize;
-    const uint64_t inodes = disk_free_inodes(node->data);
+    const uint64_t inodes = disk_free_inodes_in(&fs);
 
     is_full = node->disk_free < (was_full ? needed / 100 * DISK_RESUME_PERCENT : needed) ||
               inodes < LIMIT_DISK_INODES * (was_full ? DISK_RESUME_PERCENT : 100U) / 100;

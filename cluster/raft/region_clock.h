@@ -35,10 +35,11 @@ int64_t region_clock_own_ms(struct region_clock *clock);
 int64_t region_clock_date_ms(const struct region_clock *clock);
 /* Returns true if the region's time has reached this date, or nearly so. Any thread, cheap. */
 bool region_clock_reaches(const struct region_clock *clock, int64_t date_ms);
-/* Guards everything that cannot be undone and that depends on a date. Returns true if the region's
- * time has reached the date, and is not doubted. Any thread, cheap. */
+/* Returns true if the region's time has reached the date, and no recent jump of the clock is in
+ * doubt. Call it before deleting anything because of its age. Any thread, cheap. */
 bool region_clock_may_remove(const struct region_clock *clock, int64_t date_ms);
-/* The asking thread reports whether it believes the latest time. Until then, it is doubted. */
+/* The expiry job reports whether it trusts the region's time (jobs/clock_guard.h). Until the first
+ * report, region_clock_may_remove refuses, unless all nodes share one test clock. */
 void region_clock_allow_removals(struct region_clock *clock, bool is_believed);
 
 /* POST /v1/clock of the peer listener: no body; the answer's are these bytes, the time big-endian.

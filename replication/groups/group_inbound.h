@@ -16,9 +16,10 @@ MUSTCHECK enum errc group_inbound_key(const struct view *view, const Redoubt__Wi
                                       const Redoubt__WireItem *item, char **ret_name, char **ret_id,
                                       struct err *err);
 
-/* Finds this region's counterpart of a version's former key, for a value of the item that lists no
- * key. The caller frees *ret_id. Returns ERR_ACCESS_DENIED if an administrator has to map the key,
- * and ERR_RESOURCE_NOT_FOUND if the default key has to be created first. */
+/* Finds the local KMS key under which to store a received value whose version has a former key.
+ * Use it if `value->key_ids` names no key. The caller frees *ret_id. Returns ERR_ACCESS_DENIED if
+ * an administrator has to map the key, and ERR_RESOURCE_NOT_FOUND if the default key has to be
+ * created first. */
 MUSTCHECK enum errc group_inbound_former_key(const struct view *view,
                                              const Redoubt__WireBatch *batch,
                                              const Redoubt__WireItem *item,

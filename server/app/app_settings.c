@@ -66,7 +66,7 @@ static enum errc use_node(const struct app_options *options, const char *path,
     return add_from(settings, path, access.url, err);
 }
 
-/* A profile that cannot be used counts too, because its owner meant to be somebody. */
+/* Returns true if AWS's settings name credentials, even invalid ones. */
 static bool has_aws_identity(void) {
     struct credential_chain chain = {.command = NULL};
     struct err ignored;

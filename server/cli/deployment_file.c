@@ -227,23 +227,20 @@ static bool is_known(const json_t *listed, const json_t *region, bool is_witness
     return !is_witness && json_equal(member_get(listed, "region"), region) != 0;
 }
 
-/* Finds the mistakes that only a later step of the plan would meet. */
-static enum errc check_result(struct cli *cli, const char *name, const json_t *present,
+/* Checks the group as it would be after the whole plan. `listed` is the response of ListRegions,
+ * or NULL if the names of regions cannot be checked. */
+static enum errc check_result(const json_t *listed, const char *name, const json_t *present,
                               json_t *wanted, struct err *err) {
     AUTO(json_text_release) json_t *result = members_copy(present);
-    AUTO(json_text_release) json_t *listed = NULL;
     static const char *const lists[] = {"regions", "witnesses"};
     size_t n_members = 0, i;
     json_t *region;
 
     CHECK(json_object_update(result, wanted) == 0);
-    /* A caller who may change groups need not be allowed to list the regions. */
-    const bool knows_regions = server_retry(&cli->server, "ListRegions", NULL, &listed, err) == OK;
-
     for (size_t k = 0; k < ARRAY_LEN(lists); k++) {
         json_array_foreach(member_get(result, lists[k]), i, region) {
             n_members++;
-            if (knows_regions && !is_known(listed, region, k == 1) &&
+            if (listed != NULL && !is_known(listed, region, k == 1) &&
                 !texts_have(member_get(present, lists[k]), json_string_value(region))) {
                 return err_set(err, ERR_INVALID_PARAMETER,
                                GROUPS ".%s.%s: `redoubt region list` has no %s %.64s.", name,
@@ -291,7 +288,13 @@ enum errc deployment_apply_groups(struct cli *cli, const json_t *sections, bool 
     AUTO(json_text_release) json_t *plan = json_array();
     json_t *all = member_get(sections, GROUPS), *value;
     enum errc code = all != NULL ? group_plan_read(cli, &groups, err) : OK;
+    AUTO(json_text_release) json_t *listed = NULL;
+    struct err ignored;
     const char *name;
+    /* A caller who may change groups need not be allowed to list the regions. */
+    const bool knows_regions =
+        code == OK && is_dry && json_object_size(all) > 0 &&
+        server_retry(&cli->server, "ListRegions", NULL, &listed, &ignored) == OK;
 
     json_object_foreach(groups, name, value) {
         const json_t *wanted = json_object_get(all, name);
@@ -305,7 +308,8 @@ enum errc deployment_apply_groups(struct cli *cli, const json_t *sections, bool 
             code = plan_group(plan, name, json_object_get(groups, name), value, err);
         }
         if (code == OK && !json_is_null(value) && is_dry) {
-            code = check_result(cli, name, json_object_get(groups, name), value, err);
+            code = check_result(knows_regions ? listed : NULL, name, json_object_get(groups, name),
+                                value, err);
         }
     }
     for (size_t i = 0; code == OK && i < json_array_size(plan); i++) {

@@ -279,7 +279,8 @@ static void plan_keys(const struct protection *self, json_t *step) {
     }
 }
 
-/* A replaced site's clients must go on working, also in a group that keeps no names by itself. */
+/* Adds --keep-name to each --remove-region step, so that clients can still sign for the removed
+ * region. Only a group from below level 12 needs the option. */
 static void keep_names(const struct protection *self) {
     json_t *step;
     size_t i;

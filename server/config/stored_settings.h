@@ -12,7 +12,8 @@
 /* Replaces the stored values that `config` has by those in `stored`. */
 void stored_settings_merge(struct config *config, const struct shared_settings *stored);
 bool stored_settings_are_used(const struct config *config);
-/* Returns true if [backup] credentials is a stored value, so that its file may run no program. */
+/* Returns true if [backup] credentials comes from `redoubt config set`, and not from the node's
+ * file. The credentials file may then not use credential_process or a web identity token. */
 bool stored_settings_name_credentials(const struct config *config);
 /* Gives the defaults back to the settings that have stored values. */
 void stored_settings_drop(struct config *config);

@@ -33,8 +33,8 @@ bool ref_is_valid(const Redoubt__SecretRef *ref);
 bool refs_are_valid(Redoubt__SecretRef *const *refs, size_t n);
 /* What a comparison of two regions has found. */
 bool renew_item_is_valid(const Redoubt__RenewItem *item);
-/* Present, and everything a version needs is there. */
 bool former_key_is_valid(const Redoubt__RegionalName *key); /* NULL is valid */
+/* Present, and everything a version needs is there. */
 bool new_value_is_valid(const Redoubt__NewValue *value);
 /* A value from another region may also have ciphertexts under its former keys. */
 bool copied_value_is_valid(const Redoubt__NewValue *value);

@@ -37,7 +37,7 @@ enum {
 static void drop_line(void *arg, unsigned level, char *line, size_t len) {
 }
 
-static rocksdb_logger_t *silent_logger; /* NULL if RocksDB is too old to make one */
+static rocksdb_logger_t *silent_logger; /* NULL if this RocksDB has no callback loggers */
 
 /* The library at run time may be newer than the header, so the function is looked up by name. */
 static void make_silent_logger(void) {

@@ -23,9 +23,8 @@ static inline bool group_keeps_names_unasked(const Redoubt__GroupConfig *config)
 }
 
 /* Says how one update changes the names of former members that a group still accepts. It removes
- * the member `removed`. `kept` and
- * `dropped` are the regions of --keep-name and --drop-name, and may name that member. Each is "" if
- * the update has none. */
+ * the member `removed`. `kept` and `dropped` are the regions of --keep-name and --drop-name, and
+ * may name that member. Each is "" if the update has none. */
 struct group_names_change {
     const char *removed;
     const char *kept;

@@ -144,7 +144,8 @@ static bool need_alias(void *arg, const char *alias, const char *key_id) {
 
     const struct group_checks *checks = needs->task->work;
 
-    /* The present members have the aliases of the present keys already. */
+    /* A new member needs the aliases of all the group's keys. Existing members need only those of
+     * the keys that this command adds. */
     if (!(checks->newcomer != NULL ? is_group_key(needs, key_id) : is_new_key(checks, key_id))) {
         return needs->code == OK;
     }

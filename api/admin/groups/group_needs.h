@@ -30,7 +30,7 @@ struct group_needs {
     enum errc code;         /* the first failure to read the store */
 };
 
-/* The caller checks the arena's `failed` afterwards. */
+/* If memory runs out, this function sets task->arena->failed, which the caller must check. */
 void group_needs_init(struct group_needs *needs, struct task *task, const Redoubt__Group *present);
 void group_needs_add_secret(struct group_needs *needs, const Redoubt__Secret *secret,
                             const char *region);

@@ -114,7 +114,7 @@ void group_adopt_secret(struct txn *txn, const struct apply_context *context,
     in_group.group = group;
     change.replicated_to = replicated_to;
     if (is_new) {
-        group_pin_member_keys(txn, &in_group, secret);
+        group_note_adopted_keys(txn, &in_group, secret);
         note_links(&in_group, secret, &links);
     }
     bool is_changed = review_links(txn, &in_group, secret, &links);

@@ -65,7 +65,7 @@ void group_suspect_secret(struct group_work *work, Redoubt__Secret *secret) {
     redoubt__origin__free_unpacked(secret->replica_of, NULL);
     secret->replica_of = NULL;
     in_group.group = work->group;
-    group_pin_member_keys(work->txn, &in_group, secret);
+    group_note_adopted_keys(work->txn, &in_group, secret);
     FIELD_SET(grouped_of(secret), is_suspect, true);
     txn_put_secret(work->txn, account, secret);
     group_pending_suspect(work, secret->name, NULL);

@@ -100,8 +100,8 @@ static void mark_former_keys(struct txn *txn, const struct apply_context *contex
     }
 }
 
-void group_pin_member_keys(struct txn *txn, const struct apply_context *context,
-                           Redoubt__Secret *secret) {
+void group_note_adopted_keys(struct txn *txn, const struct apply_context *context,
+                             Redoubt__Secret *secret) {
     group_note_key(txn, context, secret, NULL);
     mark_former_keys(txn, context, secret, NULL);
 }

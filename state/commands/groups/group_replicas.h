@@ -18,8 +18,8 @@ void group_note_key(struct txn *txn, const struct apply_context *context, Redoub
                     const char *signed_key);
 /* These two functions call group_note_key for a secret that may have versions under other keys, and
  * mark those versions (storage/former_keys.h). The first is for a secret that joins the group. */
-void group_pin_member_keys(struct txn *txn, const struct apply_context *context,
-                           Redoubt__Secret *secret);
+void group_note_adopted_keys(struct txn *txn, const struct apply_context *context,
+                             Redoubt__Secret *secret);
 void group_change_key(struct txn *txn, const struct apply_context *context, Redoubt__Secret *secret,
                       const char *signed_key);
 /* Makes all members use the secret's key if the group has come to own that key. Returns true if the
