@@ -108,6 +108,20 @@ static bool lists_only_keys(const Redoubt__WireValue *value) {
     return value->n_key_ids > 0;
 }
 
+/* Returns this region's copy of a version that has a former key, if the copy can keep its key. It
+ * cannot if it is under the secret's present key, as in a group from below LEVEL_OF_FORMER_KEYS. */
+static const Redoubt__Version *version_to_keep(const struct arrival *arrival, const char *id) {
+    const Redoubt__Version *mine = stored_version(arrival, id);
+
+    if (mine == NULL || mine->former_key != NULL || arrival->local->group == NULL) {
+        return mine;
+    }
+    return texts_are_equal(mine->key_id, arrival->key_id) ||
+                   texts_are_equal(mine->key_id, arrival->item->secret->group->key_id)
+               ? NULL
+               : mine;
+}
+
 static enum errc seal_in_group(const struct arrival *arrival, const struct value_destination *to,
                                const Redoubt__WireValue *value, Redoubt__NewValue *ret) {
     const Redoubt__Version *theirs = version_find(arrival->item->secret, value->version_id);
@@ -116,7 +130,7 @@ static enum errc seal_in_group(const struct arrival *arrival, const struct value
         lists_only_keys(value)) {
         return group_inbound_seal(to, value, &ret->sealed, ret->digest.data);
     }
-    const Redoubt__Version *mine = stored_version(arrival, value->version_id);
+    const Redoubt__Version *mine = version_to_keep(arrival, value->version_id);
     AUTO(text_release) char *key_id = NULL;
     const enum errc code = mine == NULL ? group_inbound_former_key(to->view, arrival->batch->wire,
                                                                    arrival->item, value, &key_id)

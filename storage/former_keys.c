@@ -46,6 +46,18 @@ enum errc view_has_key(const struct view *view, const char *account, const char 
     return code;
 }
 
+enum errc view_unmarked_key(const struct view *view, const char *account,
+                            const struct secret_keys *keys, const Redoubt__Version *version,
+                            const char **ret) {
+    const char *former = version->former_key == NULL ? version_former_key(keys, version) : NULL;
+    bool exists = false;
+    const enum errc code =
+        former != NULL ? view_has_key(view, account, version->key_id, &exists) : OK;
+
+    *ret = exists ? former : NULL;
+    return code;
+}
+
 Redoubt__Grouped grouped_under_former_key(const Redoubt__Grouped *grouped,
                                           const Redoubt__Version *version) {
     Redoubt__Grouped former = *grouped;

@@ -29,6 +29,13 @@ const char *version_former_key(const struct secret_keys *keys, const Redoubt__Ve
 MUSTCHECK enum errc view_has_key(const struct view *view, const char *account, const char *name,
                                  bool *ret);
 
+/* Sets *ret to the version's former key if the version lacks its mark, and otherwise to NULL. The
+ * other members of a group from below LEVEL_OF_FORMER_KEYS have such a version under the secret's
+ * key. A deleted key does not count, because those members have the only readable copies. */
+MUSTCHECK enum errc view_unmarked_key(const struct view *view, const char *account,
+                                      const struct secret_keys *keys,
+                                      const Redoubt__Version *version, const char **ret);
+
 /* Returns the group state that the secret would have if it named the version's former key. The
  * result borrows from both arguments. */
 Redoubt__Grouped grouped_under_former_key(const Redoubt__Grouped *grouped,

@@ -10,6 +10,8 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/shifted_world.h"
+#include "state/commands/rotation.h"
+#include "storage/former_keys.h"
 #include "storage/groups/group_role.h"
 #include "storage/rotation.h"
 
@@ -281,6 +283,39 @@ static void count_key_drift(struct round *round, const struct name_place *place,
     round->result.keys_differ += has_drifted;
 }
 
+/* A misdated rotation that is due soon corrects its own dates, so it needs no repair. */
+static bool is_postponed(const Redoubt__Secret *secret, int64_t now_ms) {
+    int64_t due_ms = 0;
+
+    return rotation_due(secret, &due_ms) && due_ms > now_ms + LIMIT_FUTURE_MS &&
+           rotation_is_misdated(secret, now_ms);
+}
+
+/* Only the region that had the secret first knows the keys of its versions, and that region need
+ * not be the primary. Further groups are counted when the first one has been repaired. */
+static void count_unguarded(struct round *round, const struct name_place *place,
+                            const Redoubt__Secret *secret) {
+    const Redoubt__Group *group = groups_find_secret(round->groups, place->account, place->name);
+    struct census_result *result = &round->result;
+    AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
+    const char *former = NULL;
+
+    if (group == NULL || group->config->marks_former_keys ||
+        (result->unguarded > 0 && strcmp(result->unguarded_group, group->config->name) != 0)) {
+        return;
+    }
+    round->code = view_secret_keys(round->view, place->account, secret, &keys);
+    for (size_t i = 0; round->code == OK && former == NULL && i < secret->n_versions; i++) {
+        round->code =
+            view_unmarked_key(round->view, place->account, &keys, secret->versions[i], &former);
+    }
+    if (former != NULL) {
+        result->unguarded++;
+        (void)snprintf(result->unguarded_group, sizeof(result->unguarded_group), "%s",
+                       group->config->name);
+    }
+}
+
 static bool count_secret(void *arg, const struct name_place *place, const Redoubt__Secret *secret) {
     struct round *round = arg;
     struct census_result *result = &round->result;
@@ -291,6 +326,7 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
         const Redoubt__AccountLink *copy = secret->account_link;
         result->promoted_elsewhere += secret->successor != NULL;
         result->rotations_failing += run != NULL && run->failures > 0;
+        result->misdated += is_postponed(secret, result->counted_ms);
         result->copies_failed += copy != NULL && copy->failure != NULL && !copy->detached;
         result->ungrouped += is_ungrouped(round, place, secret);
         count_protection(round, place, secret);
@@ -300,6 +336,9 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
         if (secret->promoted_from != NULL && round->code == OK) {
             count_promoted(round, place, secret);
         }
+    }
+    if (secret->group != NULL && round->code == OK) {
+        count_unguarded(round, place, secret);
     }
     if (secret->policy != NULL && round->code == OK) {
         count_lockout(round, place, secret);

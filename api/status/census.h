@@ -38,6 +38,10 @@ struct census_result {
     uint64_t secrets_at_risk, replicated, keys_at_risk; /* see at_risk.h */
     uint64_t keys_differ; /* secrets whose KMS keys differ between members (key_drift.h) */
     uint64_t ungrouped;   /* secrets under a group's prefix that this region has kept for itself */
+    uint64_t misdated;    /* rotations that a wrong clock has scheduled too late */
+    /* Other members may have versions of so many secrets of this group under the wrong key. */
+    uint64_t unguarded;
+    char unguarded_group[LIMIT_GROUP_NAME + 1];
     struct group_conflicts conflicts;
     /* The numbers of secrets whose resource policy denies reads to everybody (`locked`), or denies
      * only other actions to everybody (`partly_locked`). See lockout.h. */

@@ -103,6 +103,8 @@ struct overview_checks {
     uint64_t unreplicated; /* writable secrets that no other region has a copy of */
     uint64_t locked, partly_locked, keys_differ,
         ungrouped; /* numbers of secrets; see struct census_result */
+    uint64_t misdated, unguarded;
+    char unguarded_group[LIMIT_GROUP_NAME + 1];
     struct overview_risks risks;
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;

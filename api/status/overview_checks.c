@@ -212,6 +212,9 @@ static void add_census(const struct census_result *result, struct overview_check
     checks->partly_locked = result->partly_locked;
     checks->keys_differ = result->keys_differ;
     checks->ungrouped = result->ungrouped;
+    checks->misdated = result->misdated;
+    checks->unguarded = result->unguarded;
+    memcpy(checks->unguarded_group, result->unguarded_group, sizeof(checks->unguarded_group));
     (void)snprintf(checks->locked_names, sizeof(checks->locked_names), "%s", result->locked_names);
     for (size_t i = 0; i < checks->n_peers; i++) {
         struct overview_peer *peer = &checks->peers[i];

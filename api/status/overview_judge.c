@@ -29,6 +29,7 @@ static const struct {
 } kinds[PROBLEM_KINDS] = {
 #define X(symbol, name, severity) {name, SEVERITY_##severity},
 #include "api/status/overview_problems.def"
+#include "model/levels.h"
 #undef X
 };
 
@@ -572,6 +573,31 @@ static void judge_secrets(struct judge *judge) {
     }
 }
 
+/* Reports what a wrong clock or a former release has left in the stored secrets. */
+static void judge_leftovers(struct judge *judge) {
+    const struct overview_checks *checks = &judge->region->checks;
+    const char *own = judge->region->region;
+    char many[COUNT_TEXT];
+
+    if (checks->misdated > 0) {
+        REPORT(judge, PROBLEM_CLOCK_OFF, "%s scheduled by a clock that was far ahead of this one.",
+               count_text(many, checks->misdated, "rotation was", "rotations were"));
+        ADVISE(judge, judge->region->level < LEVEL_OF_REDATING
+                          ? "Upgrade the region's nodes, and run in it: redoubt node raise-level"
+                          : "Check the clocks. The leader repairs the schedules, usually within "
+                            "ten minutes.");
+    }
+    if (checks->unguarded > 0) {
+        REPORT(judge, PROBLEM_GROUP_VERSIONS_UNGUARDED,
+               "%s versions under a former KMS key. The other members of the group %s may serve "
+               "them to callers whom that key refuses.",
+               count_text(many, checks->unguarded, "secret has", "secrets have"),
+               checks->unguarded_group);
+        ADVISE(judge, "Run in %s: redoubt failover-group update %s --former-keys", own,
+               checks->unguarded_group);
+    }
+}
+
 static void judge_leader_checks(struct judge *judge) {
     const struct overview_checks *checks = &judge->region->checks;
 
@@ -619,6 +645,7 @@ static void judge_region(struct judge *judge) {
     judge_failover_groups(judge);
     judge_identities(judge);
     judge_secrets(judge);
+    judge_leftovers(judge);
 }
 
 enum errc overview_judge(struct overview *overview) {
@@ -643,6 +670,7 @@ enum errc overview_judge(struct overview *overview) {
         judge.region = &overview->relayed[i];
         judge_nodes_and_backups(&judge);
         judge_secrets(&judge);
+        judge_leftovers(&judge);
     }
     store_draft(&judge);
     return OK;

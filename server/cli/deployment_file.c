@@ -2,6 +2,7 @@
 
 #include "api/iam/apply/identity_parts.h"
 #include "api/shared_settings.h"
+#include "base/print.h"
 #include "base/text_file.h"
 #include "model/secret_id.h"
 #include "server/cli/group_plan.h"
@@ -281,6 +282,18 @@ static json_t *change_of(json_t *step) {
                      json_array_get(step, 2), "command", step);
 }
 
+/* A caller who may change groups need not be allowed to list the regions, so a failure is only
+ * reported. The result is then NULL. */
+static json_t *list_regions(struct cli *cli) {
+    json_t *listed = NULL;
+    struct err err = {.code = OK};
+
+    if (server_retry(&cli->server, "ListRegions", NULL, &listed, &err) != OK) {
+        print(stderr, "The names of the groups' regions were not checked: %s\n", err.message);
+    }
+    return listed;
+}
+
 /* Deletions come first, because another group may take the secrets of a deleted one. */
 enum errc deployment_apply_groups(struct cli *cli, const json_t *sections, bool is_dry,
                                   json_t *changes, struct err *err) {
@@ -289,13 +302,11 @@ enum errc deployment_apply_groups(struct cli *cli, const json_t *sections, bool 
     json_t *all = member_get(sections, GROUPS), *value;
     enum errc code = all != NULL ? group_plan_read(cli, &groups, err) : OK;
     AUTO(json_text_release) json_t *listed = NULL;
-    struct err ignored;
     const char *name;
-    /* A caller who may change groups need not be allowed to list the regions. */
-    const bool knows_regions =
-        code == OK && is_dry && json_object_size(all) > 0 &&
-        server_retry(&cli->server, "ListRegions", NULL, &listed, &ignored) == OK;
 
+    if (code == OK && is_dry && json_object_size(all) > 0) {
+        listed = list_regions(cli);
+    }
     json_object_foreach(groups, name, value) {
         const json_t *wanted = json_object_get(all, name);
 
@@ -308,8 +319,7 @@ enum errc deployment_apply_groups(struct cli *cli, const json_t *sections, bool 
             code = plan_group(plan, name, json_object_get(groups, name), value, err);
         }
         if (code == OK && !json_is_null(value) && is_dry) {
-            code = check_result(knows_regions ? listed : NULL, name, json_object_get(groups, name),
-                                value, err);
+            code = check_result(listed, name, json_object_get(groups, name), value, err);
         }
     }
     for (size_t i = 0; code == OK && i < json_array_size(plan); i++) {

@@ -591,6 +591,12 @@ static void print_update(struct cli *cli, json_t *answer) {
         print(stdout, "New KMS keys of the account %s.\n",
               member_bool(answer, "takes_keys") ? "belong to the group" : "are regional");
     }
+    if (arg_on(cli, "former-keys")) {
+        cli_sentence(cli,
+                     "Every member of {group} now has each version under its own KMS key. Others "
+                     "may have read those versions before, so replace any that are still in use.",
+                     answer);
+    }
     if (arg_given(cli, "drop-name")) {
         print(stdout, "The group no longer answers under the name %s.\n",
               arg_text(cli, "drop-name"));
@@ -640,7 +646,7 @@ static enum errc run_update(struct cli *cli, struct err *err) {
         return code;
     }
     code = arg_given(cli, "add-region") || arg_given(cli, "add-witness") ||
-                   arg_given(cli, "add-key") || is_wider
+                   arg_given(cli, "add-key") || arg_on(cli, "former-keys") || is_wider
                ? await_first_copy(cli, err)
                : OK;
     if (code == OK && (changes_members(cli) || arg_on(cli, "automatic"))) {
@@ -761,6 +767,8 @@ const struct command failover_group_commands[] = {
          OPT(ARG_TEXT, "prefix", "PREFIX", "Widen the group to a shorter prefix",
              .member = "prefix", .group = 6),
          OPT_SWITCH("whole-account", "Widen the group to all secrets of its account", .group = 6),
+         OPT_SWITCH("former-keys", "Put old versions under their own KMS keys in every member",
+                    .member = "former_keys"),
          OPT_SWITCH("trust-restarts", "Count a restarted member when a majority has answered it",
                     .member = "trusts_restarts", .group = 3),
          OPT_SWITCH("no-trust-restarts", "Count it only when all other members have answered it",

@@ -8,6 +8,7 @@ import pytest
 
 import groups
 import page
+from administrator import make_user
 from certificates import Certificate
 from cluster import ACCOUNT, BINARY, Cluster
 from groups import EAST, EUROPE, WEST
@@ -113,6 +114,15 @@ def test_a_mistake_is_named_before_anything_changes(cluster, section, message):
     for options in (["--dry-run"], []):
         assert message in apply(cluster, f"accounts:\n  {ACCOUNT}:\n    users: {{never: {{}}}}\n{section}\n", *options, status=1)
     assert "never" not in groups.run(cluster, EAST, "user", "list").stdout
+
+
+def test_a_dry_run_says_that_it_could_not_check_the_regions(cluster):
+    rules = [{"Effect": effect, "Action": action, "Resource": "*"} for effect, action in (("Allow", "*"), ("Deny", "redoubt:ListRegions"))]
+    key = make_user(str(cluster.config(EAST)), ACCOUNT, "unlisted", {"own": {"Statement": rules}})
+    done = subprocess.run([BINARY, "apply", "-", "--dry-run", "--endpoint", cluster.endpoint(EAST), "--region", EAST],
+                          input=f"failover_groups: {{g: {{prefix: g/, regions: [{EAST}, {WEST}]}}}}", capture_output=True, text=True, timeout=120,
+                          env={"AWS_ACCESS_KEY_ID": key[0], "AWS_SECRET_ACCESS_KEY": key[1], "HOME": str(cluster.folder)})
+    assert "regions were not checked" in done.stderr and "failover-group" in done.stdout, done
 
 
 @pytest.mark.parametrize("entry", [{"certificates": 5}, {"tags": []}, {"tags": {"a": 1}}, {"name": 7}, {"enabled": "yes"}, {"nonsense": 1}, [], {}])

@@ -3,6 +3,7 @@ import collections
 import datetime
 import json
 import random
+import subprocess
 import time
 
 import pytest
@@ -11,11 +12,12 @@ import backups
 import groups
 from account_copies import OTHER
 from administrator import make_user
-from cluster import ACCOUNT, REGIONS, Cluster, eventually
+from cluster import ACCOUNT, BINARY, REGIONS, Cluster, eventually
 from groups import EAST, EUROPE, WEST
 from key_boundaries import NUMBERS, PAIRS, Site, User, allow, policy
 from runbook import region_command
 from seed import IS_LONG, SEED
+from test_group_home import findings
 
 pytestmark = pytest.mark.never_repeated("a check of access")
 
@@ -132,6 +134,18 @@ class Journey:
         backups.wait_safe(self.site.cluster.wait_idle(), EAST)
         self.run("backup", "restore-secret", self.secret.name, "--at", moment)
 
+    def export(self):
+        """Another deployment would get all versions under one key, so the user's export must fail if it would have a guarded one."""
+        keys = {"AWS_ACCESS_KEY_ID": self.user.key[0], "AWS_SECRET_ACCESS_KEY": self.user.key[1], "AWS_REGION": self.holders[-1]}
+        folder = self.site.cluster.folder
+        (folder / "passphrase").write_text("a passphrase for this test")
+        words = ("export", "secrets", self.secret.name, "--endpoint", self.site.cluster.endpoint(self.holders[-1]))
+        done = subprocess.run([BINARY, *words, "--out", folder / f"export-{next(NUMBERS)}", "--passphrase", folder / "passphrase"],
+                              env={**keys, "HOME": str(folder)}, capture_output=True, text=True, timeout=60)
+        labelled = self.site.root.call("DescribeSecret", self.holders[-1], SecretId=self.secret.name).json["VersionIdsToStages"]
+        has_guarded = any(self.secret.values[version][1] for version in labelled)
+        assert (done.returncode != 0) == ("Access to KMS is not allowed" in done.stdout + done.stderr) == has_guarded, (done, self.secret)
+
     def take(self, step):
         self.secret.history.append(step.__name__)
         step()
@@ -158,10 +172,10 @@ def test_random_commands_keep_each_version_under_its_key(site):
     for number in range(40 if IS_LONG else 6):
         one = Journey(site, user, rng, maps_key=number % 2 == 0)
         before = rng.sample([one.replicate, one.restore], rng.randint(0, 2))
-        inside = [one.replicate, one.add_region, one.switch_over, one.change_key, one.restore]
+        inside = [one.replicate, one.add_region, one.switch_over, one.change_key, one.restore, one.export]
         for step in (*before, one.join, *rng.sample(inside, len(inside)), one.leave, one.promote):
             seen[one.take(step)] += 1
-    assert len(seen) == 8, seen
+    assert len(seen) == 9, seen
 
 
 def test_a_disabled_former_key_does_not_stop_the_copy(site):
@@ -228,6 +242,56 @@ def test_protect_opens_no_former_version_also_after_a_lost_site(keys):
             read = {"SecretId": "db", "VersionId": version}
             assert eventually(lambda: site.root.call("GetSecretValue", EAST, WEST, **read).json.get("SecretString")) == text
             assert (user.outcome("GetSecretValue", EAST, WEST, **read) == "ok") != is_guarded
+
+
+def test_a_restored_conflict_stays_under_its_former_key():
+    with Cluster() as cluster:
+        site = Site(cluster.start())
+        user = site.user(EVERYTHING)
+        guard = site.key(EAST, refuses=[user])
+        groups.create(cluster, options=("--add-key", guard))
+        site.secret("app/db", KmsKeyId=guard)
+        for region in (WEST, EUROPE):
+            cluster.kill(region)
+        assert site.root.outcome("PutSecretValue", SecretId="app/db", SecretString="only in the east") == "ok"
+        cluster.kill(EAST)
+        cluster.start(WEST, EUROPE)
+        groups.failover(cluster, WEST)
+        groups.wait_settled(cluster.start(EAST), WEST)
+        assert site.root.outcome("UpdateSecret", SecretId="app/db", KmsKeyId=DEFAULT, SecretString="open") == "ok"
+        [conflict] = groups.command(cluster, WEST, "failover-group", "conflicts")["conflicts"]
+        groups.command(cluster, WEST, "failover-group", "conflicts", "--restore", conflict["id"])
+        cluster.wait_idle()
+        assert site.root.call("GetSecretValue", SecretId="app/db").json["SecretString"] == "only in the east"
+        assert user.reads("app/db") == set()
+
+
+def test_a_moved_alias_is_no_finding_in_a_new_group():
+    with Cluster() as cluster:
+        site = Site(cluster.start())
+        groups.create(cluster, options=("--take-keys",))
+        site.key(EAST, "alias/app")
+        site.secret("app/db", KmsKeyId="alias/app")
+        site.kms[EAST].update_alias(AliasName="alias/app", TargetKeyId=site.key(EAST))
+        eventually(lambda: "unchecked" not in findings(cluster, EAST), every=0.5)
+        assert "group_versions_unguarded" not in findings(cluster, EAST)
+
+
+@pytest.mark.slow
+def test_an_alias_that_cannot_be_compared_is_an_obstacle():
+    """The primary lists only its first 1,024 aliases for the members."""
+    with Cluster() as cluster:
+        site = Site(cluster.start())
+        keys = [site.key(EAST) for _ in range(21)]
+        for number in range(1030):
+            site.kms[EAST].create_alias(AliasName=f"alias/n{number:04}", TargetKeyId=keys[number // 50])
+        regional = site.key(EUROPE, "alias/n1029")
+        create = ("failover-group", "create", "all", "--regions", ",".join(REGIONS), *(word for key in keys for word in ("--add-key", key)))
+        done = groups.run(cluster, EAST, *create)
+        assert done.returncode != 0 and "alias/n1029" in done.stdout, done
+        assert site.kms[EUROPE].describe_key(KeyId="alias/n1029")["KeyMetadata"]["Arn"] == regional
+        site.kms[EUROPE].delete_alias(AliasName="alias/n1029")
+        groups.command(cluster, EAST, *create)
 
 
 @pytest.mark.slow

@@ -154,8 +154,36 @@ class Site:
         return min((node.get("certificate_ends", 0) - status["now_ms"] // 1000) // DAY for region in status["regions"] for node in region["nodes"])
 
 
+class GuardedVersion:
+    """A secret from before `protect`. Its previous version is under a key that refuses the user bob, who has moved the secret to the default key."""
+
+    def __init__(self, site):
+        self.site, east = site, site.machines["east1"]
+        self.users = {name: east.run(f"sudo redoubt user create {name} --policy AdministratorAccess --env 2>/dev/null")
+                      for name in ("bob", "eve")}
+        account = self.aws("eve", "east1", "sts get-caller-identity --query Account").stdout.strip()
+        rules = [{"Effect": effect, "Action": "kms:*", "Resource": "*", "Principal": {"AWS": f"arn:aws:iam::{account}:{who}"}}
+                 for effect, who in (("Allow", "root"), ("Deny", "user/bob"))]
+        key = self.aws("eve", "east1", f"kms create-key --query KeyMetadata.Arn --policy '{json.dumps({'Statement': rules})}'").stdout.strip()
+        for user, words in (("eve", f"create-secret --name old --secret-string hush --kms-key-id {key}"),
+                            ("bob", "update-secret --secret-id old --kms-key-id alias/aws/secretsmanager --secret-string open")):
+            assert (done := self.aws(user, "east1", f"secretsmanager {words}")).returncode == 0, done
+
+    def aws(self, user, node, words):
+        options = f"--endpoint-url https://{node}:7400 --ca-bundle /etc/redoubt/ca.crt --region us-east-1 --output text"
+        return self.site.machines[node].attempt(f"{self.users[user]}\naws {options} {words}")
+
+    def check(self, node):
+        read = "secretsmanager get-secret-value --secret-id old --version-stage AWSPREVIOUS --query SecretString"
+        assert self.aws("eve", node, read).stdout.strip() == "hush"
+        refused = self.aws("bob", node, read)
+        assert refused.returncode != 0 and "hush" not in refused.stdout, refused
+
+
 def set_up(site):
-    typed = site.follow("Create the regions") + site.follow("Protect them")
+    typed = site.follow("Create the regions")
+    site.guarded = GuardedVersion(site)
+    typed += site.follow("Protect them")
     site.write_files_of_balancer()
     typed += site.follow("Add the balancer and monitoring")
     listing = "sudo sh -c '. /etc/redoubt/admin.env; redoubt secret list --endpoint https://secrets.example.com'"
@@ -169,6 +197,7 @@ def set_up(site):
                   "--no-rotate-immediately"):
         site.reader.enter(f"aws --endpoint-url https://secrets.example.com secretsmanager {words}", "east1")
     site.wait_until_safe()
+    site.guarded.check("west1")
     assert site.machines["west1"].run("sudo redoubt status").startswith("The loss of any one site would cost nothing.")
     eventually(site.scraped, 60, 1, "the first scrapes")
 
@@ -194,6 +223,7 @@ def test_the_page_with_a_witness(tmp_path):
             site.machines[name].switch_off()
         eventually(lambda: site.primary_node() == "west1", 60, 0.5, "a failover")
         site.rotate("west1")
+        site.guarded.check("west1")
 
 
 def test_the_page_and_three_years(tmp_path):
@@ -215,6 +245,7 @@ def test_the_page_and_three_years(tmp_path):
             site.follow("When a site is lost")
             site.wait_until_safe()
             site.rotate(site.primary_node())
+            site.guarded.check("east1")
         for days in (370, 740, 1110):
             site.clock.move(days * DAY)
             with site.load():

@@ -253,3 +253,5 @@ def test_an_identity_in_the_settings_of_aws_never_becomes_the_nodes_root(region,
     refused = get()
     assert (refused.returncode, refused.stdout) == (1, "") and f"use --config {region.config(REGION)}" in refused.stderr
     assert get("--config", region.config(REGION)).stdout.strip() == "hush"
+    as_other = get("--endpoint", region.endpoint(REGION), "--region", REGION)
+    assert as_other.returncode == 1 and as_other.stdout == "" and ("token" in as_other.stderr or "web identity" in as_other.stderr), as_other

@@ -8,6 +8,7 @@ import shutil
 
 import pytest
 
+import background
 import groups
 from cluster import BINARY, LEVEL, Cluster, eventually
 from groups import EAST, EUROPE, WEST
@@ -15,6 +16,8 @@ from identity_load import IdentityLoad
 from key_boundaries import PAIRS, Site
 from releases import OF_LEVEL_12, RELEASES, UNNUMBERED, release_binary
 from runbook import REGION, SEED, Load, assert_same_on, members, region, status, wait_voter
+from test_group_home import findings
+from test_group_key_versions import DEFAULT, EVERYTHING, Mixed
 
 NEXT, AFTER_NEXT = (str(pathlib.Path(BINARY).parent / "tests" / "process" / f"redoubt_ahead_{n}") for n in (1, 2))
 
@@ -239,3 +242,65 @@ def test_members_at_level_12_keep_up_with_versions_under_former_keys(maps_key):
                 client.put_secret_value(SecretId=secret, SecretString="fourth")
                 groups.wait_settled(cluster, primary)
                 assert all(site.root.reads(secret, VersionId=version) == set(PAIRS) for secret, version in versions.items())
+
+
+def test_the_list_of_a_promotion_has_every_replica_once_across_an_upgrade():
+    """The replicas arrive in the reverse order of their creation."""
+    with Cluster([EAST, WEST]) as cluster:
+        cluster.binaries = dict.fromkeys(cluster.regions, release_binary("0.3.0"))
+        west = cluster.start().client(WEST, retries=5)
+        names = [west.create_secret(Name=f"app/{i}", SecretString="v")["Name"] for i in range(300)]
+        for name in reversed(names):
+            west.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": EAST}])
+        eventually(lambda: sum(len(page["SecretList"]) for page in cluster.client(EAST).get_paginator("list_secrets").paginate()) == len(names))
+        pages, after = [], ""
+        while not pages or after:
+            code, page = background.post(cluster.node_data(EAST) / "admin.sock", "/v1/lost/list", {"region": WEST, "after": after})
+            assert code == 200, page
+            pages.append([row["name"] for row in page["secrets"]])
+            after = page.get("next")
+            cluster.stop(EAST)
+            cluster.binaries[EAST] = BINARY
+            cluster.start(EAST)
+        assert len(pages) > 1 and sorted(sum(pages, [])) == sorted(names)
+
+
+@pytest.mark.tier_all
+@pytest.mark.parametrize("maps_key", [False, True])
+def test_status_leads_to_the_repair_of_versions_that_joined_under_the_wrong_key(maps_key):
+    def advised(text, start):
+        return re.search(rf"redoubt ({start}[^\n]*)", text)[1].split()
+
+    def notice():
+        return findings(cluster, WEST).get("group_versions_unguarded")
+
+    with Cluster() as cluster:
+        cluster.binaries = dict.fromkeys(cluster.regions, release_binary(OF_LEVEL_12))
+        site = Site(cluster.start())
+        user = site.user(EVERYTHING)
+        guards = {region: site.key(region, refuses=[user]) for region in cluster.regions}
+        for region in cluster.regions:
+            site.key(region, "alias/shared")
+        histories = [[DEFAULT], ["alias/shared"], [DEFAULT, "alias/shared"]]
+        secrets = [Mixed(site, user, f"app/{i}", guards[EAST], keys) for i, keys in enumerate(histories)]
+        groups.create(cluster, options=("--acks", "majority"))
+        groups.switchover(cluster, EUROPE)
+        for region in cluster.regions:
+            cluster.stop(region)
+            del cluster.binaries[region]
+            cluster.start(region)
+        groups.wait_settled(cluster, EUROPE)
+        assert all(user.reads(secret.name, VersionId=next(iter(secret.values))) for secret in secrets)
+
+        cure = advised(eventually(notice, every=0.5)["fix"], "failover-group")
+        assert notice()["region"] == EAST and "3 secrets" in notice()["what"]
+        groups.command(cluster, EAST, *advised(groups.run(cluster, EAST, *cure).stderr, "switchover"))
+        assert "raise-level" in groups.run(cluster, EAST, *cure).stdout
+        for region in cluster.regions:
+            cluster.node_command(region, "raise-level")
+        key = re.search(r"with --add-key (\S+),", groups.run(cluster, EAST, *cure).stdout)[1]
+        mapping = ",".join(f"{region}={arn}" for region, arn in guards.items())
+        groups.command(cluster, EAST, *cure, *(("--map-key", mapping) if maps_key else ("--add-key", key)))
+        for secret in secrets:
+            secret.check(cluster.regions)
+        eventually(lambda: notice() is None, every=0.5, what="the end of the notice")

@@ -2,10 +2,13 @@
 import time
 
 import backups
+from app_commands import run
 from clock import Clock
 from cluster import Cluster, eventually
+from enrolment import Host, invite
 from functions import Functions, Template
 from groups import EAST
+from test_group_home import findings
 from test_jobs import DAY, error_of, let_it_look, look_often, off_until
 
 YEAR = 365 * DAY
@@ -64,3 +67,45 @@ def test_rotations_and_sessions_recover_when_the_clock_is_right_again():
             value = client.get_secret_value(SecretId="db")["SecretString"]
             off_until(cluster, {EAST: clock}, 66 * DAY - 300 - int(time.time()) % DAY)  # a rotation waits for its moment of the day
             eventually(lambda: client.get_secret_value(SecretId="db")["SecretString"] != value, what="the next rotation")
+
+
+def test_status_reports_a_misdated_rotation_until_it_is_repaired():
+    """The region remembers the wrong time, so it doubts the right one at first."""
+    def advice():
+        return findings(cluster, EAST).get("clock_off", {}).get("fix")
+
+    with Functions() as functions, Cluster([EAST], options=("--lambda-endpoint", functions.url)) as cluster:
+        clock = Clock(cluster.folder)
+        look_often(cluster)
+        client = cluster.start(env=clock.environment()).client(EAST, retries=3)
+        functions["rotate"] = Template(client)
+        client.create_secret(Name="db", SecretString="first")
+        with clock.signing():
+            off_until(cluster, {EAST: clock}, YEAR)
+            client.rotate_secret(SecretId="db", RotationLambdaARN=functions.arn("rotate"), RotationRules={"AutomaticallyAfterDays": 30})
+            eventually(lambda: client.describe_secret(SecretId="db").get("LastRotatedDate"))
+            assert advice() is None
+            restart(cluster, clock, 0)
+            assert "within ten minutes" in eventually(advice, every=0.5)
+            off_until(cluster, {EAST: clock}, 0)
+            eventually(lambda: advice() is None and "unchecked" not in findings(cluster, EAST), every=0.5, what="the repair")
+
+
+def test_the_manuals_cures_work_for_dates_that_no_job_repairs():
+    with Cluster([EAST]) as cluster:
+        clock, host = Clock(cluster.folder), Host(cluster.folder / "web")
+        client = cluster.start(env=clock.environment()).client(EAST, retries=3)
+        admin = {**host.env, **clock.environment(), "REDOUBT_CONFIG": str(cluster.config(EAST)), "REDOUBT_MACHINE_DIR": "/nonexistent"}
+        host.env |= clock.environment()
+        for name in ("db", "doomed"):
+            client.create_secret(Name=name, SecretString="hush")
+        with clock.signing():
+            off_until(cluster, {EAST: clock}, YEAR)
+            host.enrol(invite(admin, "web", "--secret", "db"))
+            client.delete_secret(SecretId="doomed")
+            off_until(cluster, {EAST: clock}, 0)
+        assert "not valid before" in host.refusal("machine", "credentials")
+        run(admin, "machine", "revoke", "web")
+        assert host.enrol(invite(admin, "web"), "--replace").run("secret", "get", "db") == "hush"
+        client.restore_secret(SecretId="doomed")
+        assert client.delete_secret(SecretId="doomed")["DeletionDate"].timestamp() < time.time() + 31 * DAY

@@ -131,6 +131,8 @@ static bool check_secret(void *arg, const Redoubt__Secret *secret) {
 
             if (is_checked(checks, region) && !has_secret_already(check, secret, region)) {
                 group_needs_add_secret(&check->needs, secret, region);
+            } else if (is_checked(checks, region) && checks->restores_keys) {
+                group_needs_add_unmarked(&check->needs, secret, region);
             }
         }
     } else if (is_own && secret->group == NULL) {
@@ -483,7 +485,8 @@ static void collect_member(struct task *task, const char *region, const struct o
         checks->n_secrets = out->secrets.value;
         checks->needs_former_keys = out->needs_former_keys.value;
     }
-    if (checks->needs_former_keys && out->level.value < LEVEL_OF_FORMER_KEYS) {
+    if ((checks->needs_former_keys || checks->restores_keys) &&
+        out->level.value < LEVEL_OF_FORMER_KEYS) {
         collect_failure(
             task, region,
             arena_printf(

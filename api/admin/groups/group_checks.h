@@ -26,6 +26,7 @@ struct group_checks {
     const char *primary;
     const char *newcomer; /* the full member that is added; NULL if every member is checked */
     bool adopts;          /* the group gets keys or a wider prefix, so every member is checked */
+    bool restores_keys;   /* the update has --former-keys, and runs in the primary */
     char
         *new_keys[LIMIT_GROUP_NEW_KEYS]; /* the ids of this region's KMS keys that join the group */
     size_t n_new_keys;

@@ -19,10 +19,11 @@ enum {
 /* `regions` is "A,B,C". group_mappings.h describes the mappings. */
 #define MAPPINGS_IN(X)                                                                             \
     IN_TEXT(X, keys, F_NONE, MAPPINGS_TEXT) IN_TEXT(X, functions, F_NONE, MAPPINGS_TEXT)
-#define NEW_IN(X)   IN_TEXT(X, regions, F_REQ, GROUP_REGIONS_TEXT) IN_ACCOUNT(X)
-#define SCOPE_IN(X) IN_TEXT(X, prefix, F_NONE, LIMIT_NAME) GROUP_KEYS_IN(X)
+#define NEW_IN(X)    IN_TEXT(X, regions, F_REQ, GROUP_REGIONS_TEXT) IN_ACCOUNT(X)
+#define SCOPE_IN(X)  IN_TEXT(X, prefix, F_NONE, LIMIT_NAME) GROUP_KEYS_IN(X)
 /* An update keeps the prefix if `prefix` is empty, unless `whole_account` is set. */
-#define WIDEN_IN(X) OP_PLAIN(X, BOOL, whole_account, "whole_account")
+#define WIDEN_IN(X)  OP_PLAIN(X, BOOL, whole_account, "whole_account")
+#define FORMER_IN(X) OP_PLAIN(X, BOOL, former_keys, "former_keys")
 #define MEMBER_IN(X)                                                                               \
     IN_TEXT(X, add_region, F_NONE, LIMIT_REGION_NAME)                                              \
     IN_TEXT(X, remove_region, F_NONE, LIMIT_REGION_NAME)
@@ -43,10 +44,12 @@ enum {
     MEMBER_IN(X)                                                                                   \
     NAMES_IN(X)                                                                                    \
     MAPPINGS_IN(X)                                                                                 \
-    GROUP_OPTIONS_IN(X) RESTARTS_IN(X) IN_HOW(X, F_NONE) SCOPE_IN(X) WIDEN_IN(X) WITNESSES_IN(X)
+    GROUP_OPTIONS_IN(X)                                                                            \
+    RESTARTS_IN(X) IN_HOW(X, F_NONE) SCOPE_IN(X) WIDEN_IN(X) WITNESSES_IN(X) FORMER_IN(X)
 #define DELETE_IN(X) IN_GROUP(X, F_REQ) IN_FORCE(X)
 #define IN(X)                                                                                      \
-    CREATE_IN(X) MEMBER_IN(X) NAMES_IN(X) RESTARTS_IN(X) WIDEN_IN(X) WITNESSES_IN(X) IN_FORCE(X)
+    CREATE_IN(X)                                                                                   \
+    MEMBER_IN(X) NAMES_IN(X) RESTARTS_IN(X) WIDEN_IN(X) WITNESSES_IN(X) FORMER_IN(X) IN_FORCE(X)
 DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(create, CREATE_IN)
 OP_IN_SUBSET(update, UPDATE_IN)
@@ -217,7 +220,8 @@ static bool changes_majority(const struct in *in, const Redoubt__GroupConfig *co
     return strcmp(in->acks, "majority") == 0 ||
            (config->acks_majority &&
             (in->remove_region[0] != '\0' || in->remove_witness[0] != '\0' ||
-             in->add_keys[0] != '\0' || in->takes_keys.present || widens(in)));
+             in->add_keys[0] != '\0' || in->takes_keys.present || in->former_keys.value ||
+             widens(in)));
 }
 
 static enum errc reply_changed(struct task *task) {
@@ -289,6 +293,7 @@ static enum errc commit_config(struct task *task) {
     order.config = checks->config;
     order.keys = checks->new_keys;
     order.n_keys = checks->n_new_keys;
+    order.has_restores_keys = order.restores_keys = checks->restores_keys;
     order.has_adopts = order.adopts = checks->adopts;
     return group_order_send(task, checks->primary, &order, reply_changed);
 }
@@ -330,6 +335,9 @@ static enum errc creation_checked(struct task *task) {
     if (takes_keys) {
         FIELD_SET(checks->config, takes_keys, true);
         FIELD_SET(checks->config, owns_keys, true);
+    }
+    if (checks->lowest_level >= LEVEL_OF_FORMER_KEYS) {
+        FIELD_SET(checks->config, marks_former_keys, true);
     }
     return commit_config(task);
 }
@@ -569,6 +577,7 @@ static enum errc update_surveyed(struct task *task) {
         code = task_require_level(task, LEVEL_OF_TRUSTED_RESTARTS, "--trust-restarts");
     }
     code = code == OK && widens(in) ? group_scope_widen(task, checks, in->prefix) : code;
+    code = code == OK && in->former_keys.value ? group_scope_restore_keys(task, checks) : code;
     code = code == OK ? complete_config(task, checks->config) : code;
     code = code == OK ? check_new_options(task) : code;
     if (code != OK) {
@@ -607,7 +616,8 @@ static enum errc check_update(struct task *task) {
     const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0') +
                         (in->add_witness[0] != '\0') + (in->remove_witness[0] != '\0');
     const int names = (in->keep_name[0] != '\0') + (in->drop_name[0] != '\0');
-    const bool changes_scope = widens(in) || in->takes_keys.present || in->add_keys[0] != '\0';
+    const bool changes_scope =
+        widens(in) || in->former_keys.value || in->takes_keys.present || in->add_keys[0] != '\0';
 
     if (changes_scope && (members > 0 || strcmp(in->group, IDENTITY_GROUP) == 0 ||
                           (in->prefix[0] != '\0' && in->whole_account.value))) {

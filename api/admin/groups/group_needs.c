@@ -220,7 +220,8 @@ static void need_former_key(struct group_needs *needs, const Redoubt__Secret *se
                             const Redoubt__Version *version, const char *region) {
     const struct group_checks *checks = needs->task->work;
     Redoubt__RegionalName own = {.region = op_lend(checks->primary), .name = version->key_id};
-    const Redoubt__Grouped former = {.key = secret->group != NULL ? version->former_key : &own};
+    const Redoubt__Grouped former = {
+        .key = secret->group != NULL && version->former_key != NULL ? version->former_key : &own};
     char name[sizeof(GROUP_NEED_FORMER) + LIMIT_KMS_KEY_ID];
     bool exists = false;
 
@@ -297,6 +298,23 @@ void group_needs_add_secret(struct group_needs *needs, const Redoubt__Secret *se
     need_key(needs, secret, region);
     need_former_keys(needs, secret, region);
     need_function(needs, secret->rotation, region);
+}
+
+void group_needs_add_unmarked(struct group_needs *needs, const Redoubt__Secret *secret,
+                              const char *region) {
+    const struct view *view = needs->task->view;
+    const char *account = ((const struct group_checks *)needs->task->work)->config->account;
+    AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
+
+    needs->code = needs->code == OK ? view_secret_keys(view, account, secret, &keys) : needs->code;
+    for (size_t i = 0; needs->code == OK && i < secret->n_versions; i++) {
+        const char *former = NULL;
+
+        needs->code = view_unmarked_key(view, account, &keys, secret->versions[i], &former);
+        if (kms_key_or_default(former) != NULL) {
+            need_former_key(needs, secret, secret->versions[i], region);
+        }
+    }
 }
 
 enum errc group_needs_add_aliases(struct group_needs *needs) {

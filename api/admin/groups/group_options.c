@@ -136,6 +136,7 @@ bool group_options_repeat(struct arena *arena, Redoubt__GroupConfig wanted,
     wanted.created_ms = stored->created_ms;
     wanted.has_trusts_restarts = stored->has_trusts_restarts;
     wanted.trusts_restarts = stored->trusts_restarts;
+    wanted.has_marks_former_keys = wanted.marks_former_keys = stored->marks_former_keys;
     wanted.has_predates_names = wanted.predates_names = stored->predates_names;
     const char *asked = is_equal ? op_pack(arena, &wanted.base) : NULL;
     const char *present = op_pack(arena, &stored->base);

@@ -29,6 +29,7 @@ OP_IN(IN)
 struct restoration {
     const char *group;
     const char *account;
+    Redoubt__RegionalName *former_key; /* NULL if the value gets the key of its secret */
     Redoubt__Secret kept;
     struct secret *value;  /* wiped with the request */
     char token[UUID_TEXT]; /* the id of the new version */
@@ -81,19 +82,52 @@ static enum errc propose_import(struct task *task, Redoubt__SecretImport *import
     return task_propose(task, COMMAND_SECRET_IMPORT, &command.base, record_restored);
 }
 
-static Redoubt__RegionalName *former_key_of(const struct restoration *work) {
-    return work->kept.group != NULL ? work->kept.versions[0]->former_key : NULL;
-}
-
 static bool is_group_key(const struct task *task, const Redoubt__Group *group, const char *name) {
     AUTO(key_release) Redoubt__Key *key = NULL;
 
     return view_owned_key(task->view, group, name, &key) == OK && key != NULL;
 }
 
+static bool is_in_every_member(const struct task *task, const Redoubt__Group *group,
+                               const Redoubt__Grouped *grouped) {
+    const char *name = NULL;
+    size_t n = 0;
+
+    while (n < group->config->n_members &&
+           group_key_in(group->config, grouped, group->config->members[n]->region, &name)) {
+        n++;
+    }
+    return n == group->config->n_members || is_group_key(task, group, grouped->key->name);
+}
+
+/* Returns the key that guards the kept value, if the secret `present` names another one. A caller
+ * whom that key refuses may have changed the secret's key since the failover. An administrator
+ * whose group lacks the key can still create a new secret for the value. */
+static Redoubt__RegionalName *find_former_key(const struct task *task, const Redoubt__Group *group,
+                                              const Redoubt__Secret *present) {
+    const Redoubt__Secret *kept = &((const struct restoration *)task->work)->kept;
+
+    if (kept->group == NULL || kept->versions[0]->former_key != NULL) {
+        return kept->group != NULL ? kept->versions[0]->former_key : NULL;
+    }
+    Redoubt__RegionalName *key = kept->group->key;
+    const Redoubt__RegionalName *now =
+        present != NULL && present->group != NULL ? present->group->key : NULL;
+    const Redoubt__Grouped former = {.key = key};
+
+    if (present == NULL || key == NULL ||
+        (now != NULL && strcmp(now->name, key->name) == 0 &&
+         strcmp(now->region, key->region) == 0)) {
+        return NULL;
+    }
+    return strcmp(present->suffix, kept->suffix) == 0 || is_in_every_member(task, group, &former)
+               ? key
+               : NULL;
+}
+
 /* Finds the secret, which may be absent, and the KMS key for its new version. */
 static enum errc find_destination(struct task *task, Redoubt__Secret **ret, const char **ret_key) {
-    const struct restoration *work = task->work;
+    struct restoration *work = task->work;
     const char *here = task->service->region;
     Redoubt__Groups *groups = NULL;
     enum errc code = group_read_all(task, &groups);
@@ -111,9 +145,10 @@ static enum errc find_destination(struct task *task, Redoubt__Secret **ret, cons
                        work->kept.name);
     }
     *ret_key = *ret != NULL ? (*ret)->kms_key_id : NULL;
-    if (former_key_of(work) != NULL) {
-        const Redoubt__Grouped former =
-            grouped_under_former_key(work->kept.group, work->kept.versions[0]);
+    work->former_key = find_former_key(task, group, *ret);
+    if (work->former_key != NULL) {
+        const Redoubt__Version marked = {.former_key = work->former_key};
+        const Redoubt__Grouped former = grouped_under_former_key(work->kept.group, &marked);
 
         *ret_key = former.key != NULL ? former.key->name : NULL;
         if (is_group_key(task, group, *ret_key) ||
@@ -160,8 +195,7 @@ static enum errc store_value(struct task *task) {
     if (code != OK || present == NULL) {
         return code != OK ? code : propose_import(task, message, value, key);
     }
-    value->former_key =
-        task_status(task)->level >= LEVEL_OF_FORMER_KEYS ? former_key_of(work) : NULL;
+    value->former_key = task_status(task)->level >= LEVEL_OF_FORMER_KEYS ? work->former_key : NULL;
     ((Redoubt__SecretPut *)message)->value = value;
     return task_propose(task, command.type, command.message, record_restored);
 }

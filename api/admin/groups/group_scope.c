@@ -140,6 +140,19 @@ enum errc group_scope_set_keys(struct task *task, struct group_checks *checks,
     return code;
 }
 
+enum errc group_scope_restore_keys(struct task *task, struct group_checks *checks) {
+    const char *here = task->service->region, *name = checks->config->name;
+
+    if (strcmp(checks->primary, here) != 0) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "--former-keys uses the keys that the versions have in %s, so that region "
+                       "must be the primary. Run this first: redoubt switchover --group %s --to %s",
+                       here, name, here);
+    }
+    checks->adopts = checks->restores_keys = true;
+    return OK;
+}
+
 /* A repetition is no error, because it completes an adoption that a failover has interrupted. */
 enum errc group_scope_widen(struct task *task, struct group_checks *checks, const char *prefix) {
     Redoubt__GroupConfig *config = checks->config;

@@ -24,5 +24,8 @@ MUSTCHECK enum errc group_scope_set_keys(struct task *task, struct group_checks 
 /* Gives checks->config a prefix with which the present one begins. */
 MUSTCHECK enum errc group_scope_widen(struct task *task, struct group_checks *checks,
                                       const char *prefix);
+/* Makes the update put the versions of the group's secrets under their former keys in every member.
+ * A group from below LEVEL_OF_FORMER_KEYS has stored them under the secrets' present keys. */
+MUSTCHECK enum errc group_scope_restore_keys(struct task *task, struct group_checks *checks);
 
 #endif

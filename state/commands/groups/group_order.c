@@ -198,6 +198,9 @@ static void group_update(struct group_work *work, const Redoubt__GroupOrder *ord
         if (changes > 0 || order->adopts) {
             group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT);
         }
+        if (order->adopts && order->restores_keys && work->context->level >= LEVEL_OF_FORMER_KEYS) {
+            FIELD_SET(work->log, restores_keys, true);
+        }
     }
 }
 

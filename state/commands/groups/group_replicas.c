@@ -106,6 +106,30 @@ void group_note_adopted_keys(struct txn *txn, const struct apply_context *contex
     mark_former_keys(txn, context, secret, NULL);
 }
 
+bool group_restore_former_keys(struct txn *txn, const struct apply_context *context,
+                               Redoubt__Secret *secret) {
+    const char *account = context->group->config->account;
+    AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
+    bool is_changed = false;
+
+    CHECK(view_secret_keys(txn_view(txn), account, secret, &keys) == OK);
+    for (size_t i = 0; i < secret->n_versions; i++) {
+        Redoubt__Version *version = secret->versions[i];
+        Redoubt__RegionalName own = REDOUBT__REGIONAL_NAME__INIT;
+        const char *name = NULL;
+
+        CHECK(view_unmarked_key(txn_view(txn), account, &keys, version, &name) == OK);
+        if (name != NULL) {
+            own.region = (char *)(uintptr_t)context->region;
+            own.name = (char *)(uintptr_t)name;
+            version_set_former_key(version, &own);
+            version->has_group_stamp = false; /* so the members get the value again */
+            is_changed = true;
+        }
+    }
+    return is_changed;
+}
+
 void group_change_key(struct txn *txn, const struct apply_context *context, Redoubt__Secret *secret,
                       const char *signed_key) {
     Redoubt__RegionalName by_default = REDOUBT__REGIONAL_NAME__INIT;

@@ -22,6 +22,10 @@ void group_note_adopted_keys(struct txn *txn, const struct apply_context *contex
                              Redoubt__Secret *secret);
 void group_change_key(struct txn *txn, const struct apply_context *context, Redoubt__Secret *secret,
                       const char *signed_key);
+/* Marks the versions that have joined the group without their mark (see view_unmarked_key).
+ * Returns true if the secret has changed, and the caller must then store it. */
+bool group_restore_former_keys(struct txn *txn, const struct apply_context *context,
+                               Redoubt__Secret *secret);
 /* Makes all members use the secret's key if the group has come to own that key. Returns true if the
  * secret has changed. */
 bool group_review_key(struct txn *txn, const struct apply_context *context,

@@ -7,6 +7,7 @@
 #include "state/commands/groups/group_key_items.h"
 #include "state/commands/groups/group_majority.h"
 #include "state/commands/groups/group_recovery.h"
+#include "state/commands/groups/group_replicas.h"
 #include "state/commands/groups/group_sealed.h"
 #include "state/commands/groups/group_takeovers.h"
 #include "state/commands/groups/group_valid.h"
@@ -159,6 +160,16 @@ static void group_settle(struct group_work *work) {
     FIELD_SET(work->group, is_settling, work->group->is_settling && work->log->pending > 0);
 }
 
+static void adopt(struct group_work *work, Redoubt__Secret *secret) {
+    struct apply_context in_group = *work->context;
+
+    in_group.group = work->group;
+    group_adopt_secret(work->txn, work->context, work->group, secret);
+    if (work->log->restores_keys && group_restore_former_keys(work->txn, &in_group, secret)) {
+        secret_store(work->txn, &in_group, work->group->config->account, secret);
+    }
+}
+
 static void scan_secret(struct group_work *work, Redoubt__Secret *secret, size_t place) {
     const Redoubt__Group *group = work->group;
     const bool is_standalone = secret->replica_of == NULL && secret->account_origin == NULL;
@@ -169,7 +180,7 @@ static void scan_secret(struct group_work *work, Redoubt__Secret *secret, size_t
         }
     } else if (work->log->scan == REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT) {
         if (is_standalone) {
-            group_adopt_secret(work->txn, work->context, group, secret);
+            adopt(work, secret);
         } else {
             settle_survey(work, secret->name, place);
         }
@@ -198,6 +209,7 @@ static void group_scan(struct group_work *work) {
         scan_secret(work, secret, i);
     }
     work->log->has_scan = chunk.n == LIMIT_GROUP_STEP;
+    work->log->has_restores_keys = work->log->restores_keys &= work->log->has_scan;
     text_set(&work->log->scan_after, work->log->has_scan ? chunk.rows[chunk.n - 1].name : NULL);
 }
 

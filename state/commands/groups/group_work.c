@@ -165,6 +165,7 @@ void group_scan_begin(struct group_work *work, Redoubt__GroupScan scan) {
         return;
     }
     FIELD_SET(work->log, scan, scan);
+    work->log->has_restores_keys = work->log->restores_keys = false;
     text_set(&work->log->scan_after, "");
 }
 

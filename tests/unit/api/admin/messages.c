@@ -519,7 +519,7 @@ static const struct pinned_op {
      "{group:s!,add_region:s,remove_region:s,keep_name:s,drop_name:s,keys:s,functions:s,acks:s,"
      "automatic:b,preferred:s,"
      "reads:s,trusts_restarts:b,how:s,prefix:s,takes_keys:b,add_keys:s,whole_account:b,"
-     "add_witness:s,remove_witness:s}",
+     "add_witness:s,remove_witness:s,former_keys:b}",
      GROUP_CHANGED},
     {"DeleteFailoverGroup", "POST /v1/groups/delete", "{group:s!,force:b}",
      "{group:s,primary:s,is_deleted:b}"},

@@ -394,6 +394,8 @@ static void test_failures_that_the_leader_finds(void **state) {
     FINDS("copies_failed", checks->copies_failed = 1);
     FINDS("secrets_locked", checks->locked = 1);
     FINDS("(group_keys_differ)", checks->keys_differ = 1);
+    FINDS("(group_versions_unguarded)", checks->unguarded = 1);
+    FINDS("clock_off", checks->misdated = 1);
     FINDS("(group_secrets_outside)", checks->ungrouped = 1);
     FINDS("(secrets_partly_locked)", checks->partly_locked = 1);
     FINDS("replicas_differ", peer->differences = 1);
