@@ -114,6 +114,7 @@ struct service {
     struct peer_regions *regions;       /* NULL: the region has no peers */
     struct confirmation *confirmation;  /* see request_regions.h; NULL: reads do not wait */
     atomic_bool awaits_identities;      /* the node is not ready; see server/readiness.h */
+    atomic_bool has_key_receivers;      /* see jobs/key_copy_sender.h */
     atomic_bool forward;                /* forward requests that are signed for other regions */
     atomic_bool keeps_names;            /* an incoming replica may not overwrite a local secret */
     bool joins_by_certificate;          /* a node of this region needs no token to join */

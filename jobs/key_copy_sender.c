@@ -259,6 +259,7 @@ void key_copies_job(struct job *job, void *service) {
         uint64_t digest = 0;
         const char *document = describe_keys(&sender, &arena, &digest);
 
+        atomic_store(&((struct service *)service)->has_key_receivers, sender.n_receivers > 0);
         pause_ms = 0;
         if (document != NULL) {
             send_where_due(&sender, document, digest);

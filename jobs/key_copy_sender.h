@@ -5,7 +5,9 @@
 
 #include "cluster/scheduler/job.h"
 
-/* The job KEY_COPIES. Its argument is the struct service. Wake the job after a change of a key. */
+/* The job KEY_COPIES. Its argument is the struct service. Wake the job after a change of a key.
+ * Also wake it after a change of a group unless service->has_key_receivers is set, so that a
+ * region that is lost just after it has joined its first group has sent its copies. */
 job_fn key_copies_job;
 
 #endif

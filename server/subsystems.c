@@ -371,6 +371,9 @@ static void on_groups(void *arg) {
     group_monitor_notify(parts->service.group_monitor);
     watch_hub_notify_groups(parts->service.watch_hub);
     scheduler_wake(parts->service.scheduler, JOB_IDENTITY_KEEPER, NULL);
+    if (!atomic_load(&parts->service.has_key_receivers)) {
+        scheduler_wake(parts->service.scheduler, JOB_KEY_COPIES, NULL);
+    }
 }
 
 static void on_secrets(void *arg) {

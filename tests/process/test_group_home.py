@@ -432,6 +432,7 @@ def test_a_conflict_that_lacks_no_value_clears_itself():
             assert list(pool.map(lambda members: status_of(cluster.client(EAST).put_secret_value, **members), writes)) == [503, 503]
         cluster.client(WEST, retries=5).put_secret_value(**repeated)
         cluster.spoil({})
+        groups.wait_settled(cluster, WEST)  # EAST finds its conflicts one by one
         eventually(lambda: conflicts() == {"app/other": 1}, what="only the conflict with a missing value")
 
         # A script that restores a conflict discards it next, however much later.
