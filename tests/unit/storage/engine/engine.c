@@ -14,6 +14,7 @@
 #include "tests/unit/storage/scratch.h"
 
 #include <dirent.h>
+#include <dlfcn.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -252,7 +253,11 @@ static void test_info_log_is_bounded(void **state) {
         }
     }
     (void)closedir(dir);
-    assert_in_range(logs, 1, 5);
+    if (dlsym(RTLD_DEFAULT, "rocksdb_logger_create_callback_logger") != NULL) {
+        assert_int_equal(logs, 0); /* from version 9 on, a silent logger replaces the file */
+    } else {
+        assert_in_range(logs, 1, 5);
+    }
 }
 
 static void test_close_with_a_view_is_a_bug(void **state) {
