@@ -108,8 +108,9 @@ static bool lists_only_keys(const Redoubt__WireValue *value) {
     return value->n_key_ids > 0;
 }
 
-/* Returns this region's copy of a version that has a former key, if the copy can keep its key. It
- * cannot if it is under the secret's present key, as in a group from below LEVEL_OF_FORMER_KEYS. */
+/* The sender says that version `id` belongs under a former key. Returns this region's copy of the
+ * version, whose key the caller then uses again. Returns NULL if there is no copy, or if an older
+ * release has stored it under the secret's present key. The caller must then look the key up. */
 static const Redoubt__Version *version_to_keep(const struct arrival *arrival, const char *id) {
     const Redoubt__Version *mine = stored_version(arrival, id);
 

@@ -39,7 +39,7 @@ struct census_result {
     uint64_t keys_differ; /* secrets whose KMS keys differ between members (key_drift.h) */
     uint64_t ungrouped;   /* secrets under a group's prefix that this region has kept for itself */
     uint64_t misdated;    /* rotations that a wrong clock has scheduled too late */
-    /* Other members may have versions of so many secrets of this group under the wrong key. */
+    /* The secrets of `unguarded_group` that other members may have under the wrong KMS key. */
     uint64_t unguarded;
     char unguarded_group[LIMIT_GROUP_NAME + 1];
     struct group_conflicts conflicts;

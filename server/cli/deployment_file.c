@@ -282,8 +282,8 @@ static json_t *change_of(json_t *step) {
                      json_array_get(step, 2), "command", step);
 }
 
-/* A caller who may change groups need not be allowed to list the regions, so a failure is only
- * reported. The result is then NULL. */
+/* Returns the response of ListRegions. After a failure it prints a warning and returns NULL,
+ * because a caller who may change groups can lack the permission for ListRegions. */
 static json_t *list_regions(struct cli *cli) {
     json_t *listed = NULL;
     struct err err = {.code = OK};

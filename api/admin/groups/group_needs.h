@@ -34,7 +34,8 @@ struct group_needs {
 void group_needs_init(struct group_needs *needs, struct task *task, const Redoubt__Group *present);
 void group_needs_add_secret(struct group_needs *needs, const Redoubt__Secret *secret,
                             const char *region);
-/* Adds the former keys that `region` needs in order to store a secret's unmarked versions again. */
+/* For --former-keys: finds the versions that `region` may have under the wrong KMS key (see
+ * view_unmarked_key), and lists their right keys as keys that `region` must have. */
 void group_needs_add_unmarked(struct group_needs *needs, const Redoubt__Secret *secret,
                               const char *region);
 MUSTCHECK enum errc group_needs_add_aliases(struct group_needs *needs);

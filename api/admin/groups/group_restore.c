@@ -100,15 +100,19 @@ static bool is_in_every_member(const struct task *task, const Redoubt__Group *gr
     return n == group->config->n_members || is_group_key(task, group, grouped->key->name);
 }
 
-/* Returns the key that guards the kept value, if the secret `present` names another one. A caller
- * whom that key refuses may have changed the secret's key since the failover. An administrator
- * whose group lacks the key can still create a new secret for the value. */
+/* Returns the KMS key under which the conflict's value was written, or NULL if the value should get
+ * the key of the secret `present`. That key may be weaker, because a caller can have changed it
+ * since the failover. It is used anyway if `present` is a new secret of the same name and some
+ * member lacks the original key, so that an administrator can still restore the value. */
 static Redoubt__RegionalName *find_former_key(const struct task *task, const Redoubt__Group *group,
                                               const Redoubt__Secret *present) {
     const Redoubt__Secret *kept = &((const struct restoration *)task->work)->kept;
 
-    if (kept->group == NULL || kept->versions[0]->former_key != NULL) {
-        return kept->group != NULL ? kept->versions[0]->former_key : NULL;
+    if (kept->group == NULL) {
+        return NULL;
+    }
+    if (kept->versions[0]->former_key != NULL) {
+        return kept->versions[0]->former_key;
     }
     Redoubt__RegionalName *key = kept->group->key;
     const Redoubt__RegionalName *now =
