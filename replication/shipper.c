@@ -341,6 +341,10 @@ static void row_tick(struct row *row, struct node *node, bool is_leader) {
     for (size_t i = 0; i < LIMIT_BATCHES_IN_FLIGHT; i++) {
         ship_batch_advance(&row->lanes[i].decided, node, is_leader);
     }
+    /* Only a batch finds out that a region is back, so an outage must not outlast the entries. */
+    if (row_is_idle(row) && !row_has_work(row) && !row->tries_next) {
+        ship_row_resign(row);
+    }
 }
 
 /* Names that nobody knows must not fill the table. */

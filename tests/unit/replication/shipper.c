@@ -8,6 +8,7 @@
 #include "replication/inbound.h"
 #include "replication/wire.h"
 #include "storage/open.h"
+#include "storage/txn.h"
 #include "storage/vault.h"
 #include "storage/view.h"
 #include "tests/unit/support/peer_server.h"
@@ -453,6 +454,27 @@ static void test_busy_and_refusing_doors(void **state) {
     }
 }
 
+/* A failover group withdraws entries when it takes a secret over. No batch can end the outage then,
+ * and the comparisons wait while the shipper is busy. */
+static void test_an_outage_ends_when_nothing_is_left_to_send(void **state) {
+    struct house *h = *state;
+    struct txn *txn = txn_new(h->east.engine);
+    uint64_t applied = 0;
+
+    atomic_store(&h->door.mode, DOOR_BUSY);
+    create(h, "a", "us-west-2");
+    wait_for_outage(h, OUTAGE_UNREACHABLE, "HTTP status 503");
+    assert_int_equal(engine_applied(h->east.engine, &applied, NULL), OK);
+    txn_delete_outbox(txn, "us-west-2", ACCOUNT, "a", SUFFIX);
+    txn_commit(txn, applied);
+    txn_free(txn);
+    wait_for_outage(h, OUTAGE_NONE, "HTTP status 503");
+    for (int i = 0; shipper_is_busy(h->shipper, "us-west-2"); i++) {
+        assert_true(i < PATIENCE_MS);
+        pause_ms(1);
+    }
+}
+
 static void test_a_lost_answer(void **state) {
     struct house *h = *state;
 
@@ -528,6 +550,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_a_write_is_shipped_at_once),
         TEST(test_busy_and_refusing_doors),
+        TEST(test_an_outage_ends_when_nothing_is_left_to_send),
         TEST(test_a_lost_answer),
         TEST(test_a_region_that_goes_away),
         TEST(test_a_backlog_is_read_once),
