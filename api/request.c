@@ -286,7 +286,8 @@ static void send_answer(const struct request *request, struct exchange *exchange
 static void send_plain(struct request *request, struct exchange *exchange) {
     if (request->code != OK) {
         buf_reset(&request->body);
-        admin_error_write(&request->body, request->code, request->err.message);
+        admin_error_write(&request->body, request->code, request->err.message,
+                          &request->err.advice);
     }
     response_send_bytes(exchange, request->code == OK ? 200 : admin_status_of(request->code),
                         "application/json", request->body.data,

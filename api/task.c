@@ -34,12 +34,12 @@ const struct node_status *task_status(struct task *task) {
 enum errc task_require_level(struct task *task, unsigned level, const char *feature) {
     const unsigned current = task_status(task)->level;
 
-    return current >= level
-               ? OK
-               : err_set(task->err, ERR_LEVEL,
-                         "%s needs level %u, and %s is at level %u. When all of its nodes run this "
-                         "release, run `redoubt node raise-level`.",
-                         feature, level, task->service->region, current);
+    if (current >= level) {
+        return OK;
+    }
+    (void)err_set(task->err, ERR_LEVEL, "%s needs level %u, and %s is at level %u.", feature, level,
+                  task->service->region, current);
+    return task_advise_level(task, task->service->region);
 }
 
 enum errc task_depend_on(struct task *task, const struct view *view, const char *account,

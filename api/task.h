@@ -87,6 +87,10 @@ char *task_keep_text(struct task *task, struct buf *text);
 const struct node_status *task_status(struct task *task);
 /* Returns ERR_LEVEL if the region is below `level`. The error message begins with `feature`. */
 MUSTCHECK enum errc task_require_level(struct task *task, unsigned level, const char *feature);
+/* Advises to raise the level of `region`, and returns the code of the task's error. */
+static inline enum errc task_advise_level(struct task *task, const char *region) {
+    return err_advise(task->err, ADVICE_LEVEL_TOO_LOW, region, "node raise-level");
+}
 /* Refuses a request that another node has passed on, unless that node has the root key. */
 MUSTCHECK enum errc task_require_unsealed_sender(struct task *task);
 

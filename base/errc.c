@@ -70,6 +70,7 @@ enum errc err_set(struct err *err, enum errc code, const char *fmt, ...) {
         return code;
     }
     err->code = code;
+    err->advice.kind = ADVICE_NONE;
     va_start(args, fmt);
     text[0] = '\0';
     (void)vsnprintf(text, sizeof(text), fmt, args);
@@ -80,4 +81,31 @@ enum errc err_set(struct err *err, enum errc code, const char *fmt, ...) {
 
 enum errc err_default(struct err *err, enum errc code) {
     return err_set(err, code, "%s", errc_sentence(code));
+}
+
+enum errc err_add_advice(struct err *err, const struct advice *advice) {
+    if (advice->kind != ADVICE_NONE) {
+        const size_t len = strlen(err->message), room = sizeof(err->message) - len;
+
+        /* A command is never cut short, because the rest of it could mean something else. */
+        if ((size_t)snprintf(err->message + len, room, "%s %s, run in %s: %s",
+                             len > 0 && err->message[len - 1] != '.' ? "." : "",
+                             advice_row_of(advice->kind)->lead, advice->region,
+                             advice->command) >= room) {
+            err->message[len] = '\0';
+        }
+        err->advice = *advice;
+    }
+    return err->code;
+}
+
+enum errc err_advise(struct err *err, enum advice_kind kind, const char *region, const char *fmt,
+                     ...) {
+    struct advice advice;
+    va_list args;
+
+    va_start(args, fmt);
+    advice_vset(&advice, kind, region, fmt, args);
+    va_end(args);
+    return err_add_advice(err, &advice);
 }

@@ -7,6 +7,7 @@
 #ifndef BASE_ERRC_H
 #define BASE_ERRC_H
 
+#include "base/advice.h"
 #include "base/check.h"
 
 #include <stdbool.h>
@@ -23,6 +24,7 @@ enum { ERRC_FRONT_END_FIRST = 101, ERR_MESSAGE_MAX = 2048 };
 struct err {
     enum errc code;
     char message[ERR_MESSAGE_MAX]; /* never holds a secret value */
+    struct advice advice;          /* err_set clears it */
 };
 
 /* Name that clients match on, e.g. "ResourceNotFoundException". Static. "OK" for OK,
@@ -45,5 +47,11 @@ bool errc_is_known(int number);
 enum errc err_set(struct err *err, enum errc code, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* The same with the default sentence of the code. */
 enum errc err_default(struct err *err, enum errc code);
+/* Gives an error its advice (advice_set), and appends the advice to the message as a sentence.
+ * Returns the error's code. */
+enum errc err_advise(struct err *err, enum advice_kind kind, const char *region, const char *fmt,
+                     ...) PRINTF_LIKE(4, 5);
+/* Like err_advise, for advice that was set earlier. ADVICE_NONE changes nothing. */
+enum errc err_add_advice(struct err *err, const struct advice *advice);
 
 #endif

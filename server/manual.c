@@ -27,6 +27,9 @@ static const char conventions[] =
 
 static const struct item environment[] = {
     {"`REDOUBT_CONFIG`", "The configuration file, if `--config` is left out."},
+    {"`REDOUBT_ERROR_FORMAT`",
+     "With the value `json`, a command reports a failure as one line of JSON on standard error: "
+     "the `reason`, and a `cure` if another command removes the cause."},
     {"`AWS_ENDPOINT_URL`",
      "The server to ask, if a command takes `--endpoint` and names no server."},
     {"`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`, `AWS_SESSION_TOKEN`, `AWS_PROFILE`",

@@ -127,6 +127,9 @@ function(suite_pytest name file)
   if(marks MATCHES "mark\\.simulated")
     set(real " and also_real")
     suite_test(${name}.simulated COMMAND simulate ${pytest} RELEASE full BACKGROUND ${shared})
+    if(marks MATCHES "pytestmark = [^;]*only_simulated") # no case of the file runs on real time
+      return()
+    endif()
     suite_test(${name}.all COMMAND ${pytest} -m "not also_real and not only_simulated" RELEASE all DEV "${sanitized}" ${shared})
   endif()
   suite_test(${name} COMMAND ${pytest} -m "not slow and not tier_full and not tier_all${real}"

@@ -384,11 +384,12 @@ static enum errc check_account(struct task *task, const char *account) {
     if (code == OK && !exists) {
         code = view_secret_count(task->view, account, &secrets);
     }
-    return code != OK || exists || secrets > 0
-               ? code
-               : err_set(task->err, ERR_NO_SUCH_ENTITY,
-                         "There is no account %s. To add it: redoubt account create %s", account,
-                         account);
+    if (code != OK || exists || secrets > 0) {
+        return code;
+    }
+    (void)err_set(task->err, ERR_NO_SUCH_ENTITY, "There is no account %s.", account);
+    return err_advise(task->err, ADVICE_NO_ACCOUNT, task->service->region, "account create %s",
+                      account);
 }
 
 static enum errc reply_call(struct task *task) {

@@ -203,13 +203,14 @@ static enum errc check_room(struct task *task, const Redoubt__DirectoryEntry *fo
     struct directory_name prefix;
     size_t n = 0;
 
+    if (former != NULL && former->machine->has_enrolled_ms) {
+        (void)err_set(task->err, ERR_RESOURCE_EXISTS, "The machine %s is enrolled already.",
+                      former->machine->name);
+        return err_advise(task->err, ADVICE_MACHINE_ENROLLED, task->service->region,
+                          "machine revoke %s --account %s", former->machine->name, in->account);
+    }
     if (former != NULL) {
-        return former->machine->has_enrolled_ms
-                   ? err_set(task->err, ERR_RESOURCE_EXISTS,
-                             "The machine %s is enrolled already. To enrol it again, first run: "
-                             "redoubt machine revoke %s",
-                             former->machine->name, former->machine->name)
-                   : OK;
+        return OK;
     }
     CHECK(directory_prefix(&prefix, DIRECTORY_MACHINE, in->account));
     const enum errc code = view_each_directory_entry(task->view, prefix.text, "", count_entry, &n);

@@ -49,6 +49,7 @@ static enum errc check_region(struct task *task) {
 static enum errc check_no_group(struct task *task, const char *region) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     const enum errc code = view_groups(task->view, &groups);
+    const char *here = task->service->region;
 
     for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
         const Redoubt__Group *group = groups->items[i];
@@ -56,22 +57,25 @@ static enum errc check_no_group(struct task *task, const char *region) {
         const bool is_pair = group->config->n_members == 2;
 
         if (!group->is_leaving && group_find_witness(group->config, region) != NULL) {
-            return err_set(task->err, ERR_INVALID_REQUEST,
-                           "%s is a witness of the failover group %s. First run: redoubt "
-                           "failover-group update %s --remove-witness %s",
-                           region, name, name, region);
+            (void)err_set(task->err, ERR_INVALID_REQUEST,
+                          "%s is a witness of the failover group %s.", region, name);
+            return err_advise(task->err, ADVICE_REGION_IN_GROUP, here,
+                              "failover-group update %s --remove-witness %s", name, region);
         }
         if (!group->is_leaving && group_find_member(group->config, region) != NULL) {
-            return err_set(task->err, ERR_INVALID_REQUEST,
-                           "%s is a member of the failover group %s, so it must stay a trusted "
-                           "peer. First %srun: redoubt failover-group %s %s%s%s",
-                           region, name,
-                           strcmp(group->promised->region, region) == 0
-                               ? "move the primary with `redoubt switchover` or `redoubt "
-                                 "failover`, and then "
-                               : "",
-                           is_pair ? "delete" : "update", name, is_pair ? "" : " --remove-region ",
-                           is_pair ? "" : region);
+            (void)err_set(task->err, ERR_INVALID_REQUEST,
+                          "%s is a member of the failover group %s, so it must stay a trusted "
+                          "peer.%s",
+                          region, name,
+                          strcmp(group->promised->region, region) == 0
+                              ? " It is the primary: move the primary with `redoubt switchover` or "
+                                "`redoubt failover`."
+                              : "");
+            return is_pair
+                       ? err_advise(task->err, ADVICE_REGION_IN_PAIR, here,
+                                    "failover-group delete %s", name)
+                       : err_advise(task->err, ADVICE_REGION_IN_GROUP, here,
+                                    "failover-group update %s --remove-region %s", name, region);
         }
     }
     return code;
@@ -257,11 +261,10 @@ static enum errc check_addition(struct task *task) {
     if (code == OK && peer_regions_can_call(regions, in->region) &&
         peer_regions_have_witness(regions, in->region) !=
             peer_addresses_are_of_witness(in->addresses)) {
-        return err_set(
-            task->err, ERR_RESOURCE_EXISTS,
-            "%s is %s of this region. To change that, first run: redoubt region remove %s",
-            in->region, peer_addresses_are_of_witness(in->addresses) ? "a full peer" : "a witness",
-            in->region);
+        (void)err_set(task->err, ERR_RESOURCE_EXISTS, "%s is %s of this region.", in->region,
+                      peer_addresses_are_of_witness(in->addresses) ? "a full peer" : "a witness");
+        return err_advise(task->err, ADVICE_REGION_EXISTS, task->service->region,
+                          "region remove %s", in->region);
     }
     if (code == OK && !peer_regions_can_call(regions, in->region) &&
         peer_regions_count(regions) >= LIMIT_PEERS) {

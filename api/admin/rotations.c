@@ -127,12 +127,12 @@ static enum errc check_retry(struct task *task) {
     enum errc code = admin_check_how(task, in->how, "retry");
 
     code = code == OK ? view_level(task->view, &level) : code;
-    return code == OK && admin_how_has(in->how, "retry") && level < LEVEL_OF_ROTATION_RETRIES
-               ? err_set(
-                     task->err, ERR_INVALID_REQUEST,
-                     "A retry needs level %d. Finish the upgrade with: redoubt node raise-level",
-                     LEVEL_OF_ROTATION_RETRIES)
-               : code;
+    if (code == OK && admin_how_has(in->how, "retry") && level < LEVEL_OF_ROTATION_RETRIES) {
+        (void)err_set(task->err, ERR_INVALID_REQUEST, "A retry needs level %d.",
+                      LEVEL_OF_ROTATION_RETRIES);
+        return task_advise_level(task, task->service->region);
+    }
+    return code;
 }
 
 /* Like RotateSecret, this first checks that the rotation function can still be called. After that

@@ -15,7 +15,7 @@ static void refuse(struct exchange *exchange, enum errc code, const char *reason
     struct buf body;
 
     buf_init(&body, LIMIT_ADMIN_BODY);
-    admin_error_write(&body, code, reason);
+    admin_error_write(&body, code, reason, NULL);
     response_send_bytes(exchange, admin_status_of(code), "application/json", body.data, body.len);
     buf_fini(&body);
 }

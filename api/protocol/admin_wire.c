@@ -1,5 +1,6 @@
 #include "api/protocol/admin_wire.h"
 
+#include "api/protocol/cure.h"
 #include "model/json_text.h"
 
 #include <stdio.h>
@@ -61,18 +62,24 @@ int admin_error_status(const char *name, int usual) {
     return status != 0 ? status : usual;
 }
 
-void admin_error_write(struct buf *out, enum errc code, const char *reason) {
+void admin_error_write(struct buf *out, enum errc code, const char *reason,
+                       const struct advice *advice) {
     buf_printf(out, "{\"error\":\"%s\",\"reason\":", admin_error_name(code));
     json_text_string(out, reason, strlen(reason));
+    if (advice != NULL) {
+        cure_write_advice(out, advice);
+    }
     buf_append_str(out, "}");
 }
 
 enum errc admin_error_read(int status, const struct buf *body, struct err *err) {
-    char name[ADMIN_ERROR_WORD];
-    char reason[2 * ERR_MESSAGE_MAX];
+    AUTO(json_text_release) json_t *object = NULL;
+    const bool is_json = json_text_parse(body->data, body->len, &object, NULL) == OK;
+    const char *name = json_string_value(json_object_get(object, "error"));
+    const char *reason = json_string_value(json_object_get(object, "reason"));
     enum errc code = ERR_INTERNAL_SERVICE;
 
-    if (!admin_text_read(body, "error", name, sizeof(name))) {
+    if (!is_json || name == NULL || strlen(name) >= ADMIN_ERROR_WORD) {
         return err_default(err, ERR_UNAVAILABLE);
     }
     for (size_t i = 0; i < ARRAY_LEN(words); i++) {
@@ -80,9 +87,11 @@ enum errc admin_error_read(int status, const struct buf *body, struct err *err) 
             code = words[i].code;
         }
     }
-    return admin_text_read(body, "reason", reason, sizeof(reason))
-               ? err_set(err, code, "%s", reason)
-               : err_default(err, code);
+    (void)err_set(err, code, "%s", reason != NULL ? reason : errc_sentence(code));
+    if (err != NULL) {
+        cure_read_advice(object, &err->advice);
+    }
+    return code;
 }
 
 static bool is_empty(const struct field *field, const void *at) {

@@ -1,6 +1,6 @@
 /* The "plain" protocol: unsigned administrative requests at the socket and the peer listener. A
  * request is a JSON object at the operation's path. An error is {"error": NAME, "reason": MESSAGE}.
- * These functions are pure. */
+ * An error with advice also has "kind" and "cure". These functions are pure. */
 #ifndef API_PROTOCOL_ADMIN_WIRE_H
 #define API_PROTOCOL_ADMIN_WIRE_H
 
@@ -28,8 +28,10 @@ const char *admin_error_name(enum errc code);
 /* Returns the HTTP status for an error name, or `usual` if the name is unknown or ambiguous. */
 int admin_error_status(const char *name, int usual);
 
-void admin_error_write(struct buf *out, enum errc code, const char *reason);
-/* Returns the error that another node has sent, and puts its reason into *err. */
+/* `advice` may be NULL. */
+void admin_error_write(struct buf *out, enum errc code, const char *reason,
+                       const struct advice *advice);
+/* Returns the error that another node has sent, and puts its reason and advice into *err. */
 enum errc admin_error_read(int status, const struct buf *body, struct err *err);
 
 /* Appends the members of a request as JSON, without braces. Omits empty strings, false booleans

@@ -291,8 +291,9 @@ static bool is_postponed(const Redoubt__Secret *secret, int64_t now_ms) {
            rotation_is_misdated(secret, now_ms);
 }
 
-/* Only the region that had the secret first knows the keys of its versions, and that region need
- * not be the primary. Further groups are counted when the first one has been repaired. */
+/* Counts a secret if the other members of its group may have one of its versions under the wrong
+ * KMS key. Every member checks this, because only the region that wrote a version has it under the
+ * right key. The result covers one group at a time, since the advice names that group. */
 static void count_unguarded(struct round *round, const struct name_place *place,
                             const Redoubt__Secret *secret) {
     const Redoubt__Group *group = groups_find_secret(round->groups, place->account, place->name);
@@ -442,7 +443,7 @@ static enum errc publish_links(const struct service *service) {
             metric_set_at(METRIC_SHIP_UNCONFIRMED, place,
                           to->is_unconfirmed && !to->is_paused && to->outage[0] == '\0');
         } else {
-            without_peer += to->waiting + to->failed;
+            without_peer += replication_region_stranded(to);
         }
     }
     if (code == OK) {

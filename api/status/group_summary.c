@@ -31,6 +31,7 @@ static const struct json_member report_members[] = {
     {"conflicts", MEMBER_COUNT, AT(conflicts)},
     {"acks", MEMBER_TEXT, AT(acks)},
     {"automatic", MEMBER_BOOL, AT(is_automatic)},
+    {"from_protect", MEMBER_FLAG, AT(is_from_protect)},
     {"distrusts_restarts", MEMBER_FLAG, AT(distrusts_restarts)},
     {"voters", MEMBER_POSITIVE, AT(voters)},
     {"joining", MEMBER_FLAG, AT(is_joining)},
@@ -56,6 +57,15 @@ bool group_summary_is_member(const struct group_summary *report) {
 
 bool group_summary_needs_majority(const struct group_summary *report) {
     return strcmp(report->acks, "majority") == 0;
+}
+
+bool group_summary_lists(const struct group_summary *report, const char *region) {
+    for (size_t i = 0; i < report->n_members; i++) {
+        if (strcmp(report->members[i].region, region) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void group_member_add_vote(const struct group_member_summary *member, struct group_votes *votes) {

@@ -52,6 +52,7 @@ struct group_summary {
     uint64_t conflicts; /* in this region */
     char acks[16];      /* "1" or "majority"; a release without this option reports "" */
     bool is_automatic;
+    bool is_from_protect; /* the group has the name, the prefix and the keys that `protect` gives */
     bool distrusts_restarts; /* the group needs a majority, and nobody has chosen its rule for
                                 restarts */
     /* The following members are set only in a group that needs a majority. */
@@ -83,6 +84,8 @@ bool group_summary_is(const struct group_summary *report, const char *role);
 /* Returns true unless the region has left the group or is leaving it. */
 bool group_summary_is_member(const struct group_summary *report);
 bool group_summary_needs_majority(const struct group_summary *report);
+/* Returns true if `region` is among the report's `members`, which only a primary lists. */
+bool group_summary_lists(const struct group_summary *report, const char *region);
 
 /* Counts the member if it is a voter that answers the primary. */
 void group_member_add_vote(const struct group_member_summary *member, struct group_votes *votes);

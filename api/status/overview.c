@@ -207,9 +207,13 @@ const struct json_struct overview_region_json = JSON_STRUCT(region_members);
 
 #define SELF struct overview_problem
 static const struct json_member problem_members[] = {
-    {"urgent", MEMBER_BOOL, AT(is_urgent)}, {"region", MEMBER_TEXT, NEEDED(region)},
-    {"node", MEMBER_ID, AT(node)},          {"what", MEMBER_TEXT, NEEDED(what)},
-    {"fix", MEMBER_TEXT, AT(fix)},          {"kind", MEMBER_TEXT, AT(kind)},
+    {"urgent", MEMBER_BOOL, AT(is_urgent)},
+    {"region", MEMBER_TEXT, NEEDED(region)},
+    {"node", MEMBER_ID, AT(node)},
+    {"what", MEMBER_TEXT, NEEDED(what)},
+    {"fix", MEMBER_TEXT, AT(fix)},
+    {"kind", MEMBER_TEXT, AT(kind)},
+    {"cure", MEMBER_STRUCT, AT(cure), .of = &cure_json},
 };
 static const struct json_struct problem_json = JSON_STRUCT(problem_members);
 #undef SELF
@@ -266,6 +270,13 @@ void overview_region_fini(struct overview_region *region) {
     history_fini(&region->history);
 }
 
+static void free_findings(struct overview_problem *findings, size_t n) {
+    for (size_t i = 0; findings != NULL && i < n; i++) {
+        free(findings[i].cure.steps);
+    }
+    free(findings);
+}
+
 void overview_fini(struct overview *overview) {
     for (size_t i = 0; overview->regions != NULL && i < overview->n_regions; i++) {
         overview_region_fini(&overview->regions[i]);
@@ -276,7 +287,7 @@ void overview_fini(struct overview *overview) {
     free(overview->regions);
     free(overview->relayed);
     free(overview->links);
-    free(overview->problems);
-    free(overview->notices);
-    free(overview->losses);
+    free_findings(overview->problems, overview->n_problems);
+    free_findings(overview->notices, overview->n_notices);
+    free_findings(overview->losses, overview->n_losses);
 }

@@ -3,6 +3,7 @@
 #ifndef API_STATUS_OVERVIEW_H
 #define API_STATUS_OVERVIEW_H
 
+#include "api/protocol/cure.h"
 #include "api/shared_settings.h"
 #include "api/status/group_summary.h"
 #include "api/status/history.h"
@@ -200,7 +201,8 @@ struct overview_problem {
     char region[LIMIT_REGION_NAME + 1];
     uint64_t node; /* 0 if the problem concerns the whole region */
     char what[OVERVIEW_SENTENCE];
-    char fix[OVERVIEW_SENTENCE]; /* a command, or what to do */
+    char fix[OVERVIEW_SENTENCE]; /* the cure as one paragraph */
+    struct cure cure;            /* releases 0.3.0 and earlier report no steps */
 };
 
 struct overview {

@@ -1,7 +1,8 @@
-/* Builds the lists of findings, and checks each region's nodes, backups and secrets. */
+/* Builds the lists of findings, and checks each region's nodes and secrets. */
 #include "api/status/overview_judge.h"
 
 #include "base/print.h"
+#include "model/levels.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -14,9 +15,7 @@ enum {
     DAY_S = 24 * 60 * 60,
     CERTIFICATE_WARNING_S = 14 * DAY_S,
     AUTHORITY_WARNING_S = 365 * DAY_S,
-    BACKUP_LATE_MS = 5 * MINUTE_MS,
-    FIRST_VERIFICATION_MS = 60 * MINUTE_MS, /* time allowed for the first test restore */
-    LOW_DISK_SHARE = 10,                    /* a disk is low if less than a tenth is free */
+    LOW_DISK_SHARE = 10,   /* a disk is low if less than a tenth is free */
     LOW_DISK_RESERVES = 3, /* a disk is also low if less than three times its reserve is free */
     LEADER_CHANGES = 5,    /* more changes than this in 15 minutes are a problem */
     UNSERVED_SHARE = 20,   /* at most one request in 20 may fail */
@@ -29,7 +28,6 @@ static const struct {
 } kinds[PROBLEM_KINDS] = {
 #define X(symbol, name, severity) {name, SEVERITY_##severity},
 #include "api/status/overview_problems.def"
-#include "model/levels.h"
 #undef X
 };
 
@@ -39,7 +37,7 @@ const char *problem_kind_name(enum problem_kind kind) {
 
 /* --- findings --- */
 
-/* Inserts the problem, keeping urgent problems first. If the list overflows, its last entry is
+/* Takes the problem, and keeps urgent problems first. If the list overflows, its last entry is
  * dropped and counted in `n_omitted`. */
 static void insert_problem(struct overview *overview, const struct overview_problem *problem) {
     size_t at = overview->n_problems;
@@ -50,9 +48,10 @@ static void insert_problem(struct overview *overview, const struct overview_prob
     if (overview->n_problems == OVERVIEW_PROBLEMS) {
         overview->n_omitted++;
         if (at == OVERVIEW_PROBLEMS) {
+            free(problem->cure.steps);
             return;
         }
-        overview->n_problems--;
+        free(overview->problems[--overview->n_problems].cure.steps);
     }
     memmove(&overview->problems[at + 1], &overview->problems[at],
             (overview->n_problems - at) * sizeof(*problem));
@@ -62,16 +61,27 @@ static void insert_problem(struct overview *overview, const struct overview_prob
 
 static void store_draft(struct judge *judge) {
     struct overview *overview = judge->overview;
+    struct overview_problem *draft = &judge->draft;
+    const size_t size = draft->cure.n_steps * sizeof(*draft->cure.steps);
 
-    if (judge->draft.kind[0] == '\0') {
+    if (draft->kind[0] == '\0') {
         return;
     }
+    cure_write(&draft->cure, draft->fix, sizeof(draft->fix));
+    draft->cure.steps = malloc(size + 1); /* malloc(0) may return NULL */
+    if (draft->cure.steps == NULL) {
+        judge->lacks_memory = true;
+        return;
+    }
+    memcpy(draft->cure.steps, judge->steps, size);
     if (judge->severity >= SEVERITY_WARNING) {
-        insert_problem(overview, &judge->draft);
+        insert_problem(overview, draft);
     } else if (judge->severity == SEVERITY_NOTICE && overview->n_notices < OVERVIEW_PROBLEMS) {
-        overview->notices[overview->n_notices++] = judge->draft;
+        overview->notices[overview->n_notices++] = *draft;
     } else if (judge->severity == SEVERITY_LOSS && overview->n_losses < OVERVIEW_PROBLEMS) {
-        overview->losses[overview->n_losses++] = judge->draft;
+        overview->losses[overview->n_losses++] = *draft;
+    } else {
+        free(draft->cure.steps);
     }
 }
 
@@ -81,7 +91,9 @@ struct overview_problem *judge_begin(struct judge *judge, enum problem_kind kind
     store_draft(judge);
     judge->severity = kinds[kind].severity;
     *draft = (struct overview_problem){.is_urgent = kinds[kind].severity == SEVERITY_URGENT,
-                                       .node = judge->node};
+                                       .node = judge->node,
+                                       .cure.steps = judge->steps};
+    judge->answer = "";
     (void)snprintf(draft->kind, sizeof(draft->kind), "%s", kinds[kind].name);
     (void)snprintf(draft->region, sizeof(draft->region), "%s", judge->region->region);
     return draft;
@@ -118,8 +130,9 @@ static void judge_certificate(struct judge *judge, const struct overview_node *n
 
     if (node->checks.settings.is_renewal_failing) {
         REPORT(judge, PROBLEM_RENEWAL_FAILING, "The node cannot renew one of its certificates.");
-        ADVISE(judge, "Set [peer] ca_key on a node that has the authority's key. The log event "
-                      "server.renewal_failed gives the reason.");
+        ADVISE(judge, EDIT_SETTINGS,
+               "Set [peer] ca_key on a node that has the authority's key, and reload that node. "
+               "The log event server.renewal_failed gives the reason.");
     }
     if (node->ends_s == 0 || left_s > CERTIFICATE_WARNING_S) {
         return;
@@ -131,11 +144,13 @@ static void judge_certificate(struct judge *judge, const struct overview_node *n
         REPORT(judge, PROBLEM_CERTIFICATE_EXPIRING, "The node's %s certificate expires in %s.",
                node->certificate, count_text(many, (uint64_t)left_s / DAY_S, "day", "days"));
     }
-    ADVISE(judge, "Install a new certificate, and send SIGHUP to the server.");
     if (strcmp(node->certificate, "peer") == 0) {
-        ADVISE(judge, " To create one: redoubt region cert --node %016" PRIx64 " --region %s%s ...",
-               node->id, judge->region->region, judge->region->is_witness ? " --witness" : "");
+        RUN(judge, WITH_CA_KEY, "To create a certificate",
+            "region cert --node %016" PRIx64
+            " --region %s%s --ca-cert CA_CERT --ca-key CA_KEY --cert CERT --key KEY",
+            node->id, judge->region->region, judge->region->is_witness ? " --witness" : "");
     }
+    ADVISE(judge, INSTALL_CERTIFICATE, "Install a new certificate, and send SIGHUP to the server.");
 }
 
 static void judge_disk(struct judge *judge, const struct overview_node *node) {
@@ -145,8 +160,9 @@ static void judge_disk(struct judge *judge, const struct overview_node *node) {
         REPORT(judge, node->is_disk_full ? PROBLEM_DISK_FULL : PROBLEM_DISK_LOW,
                "The disk has inodes for only %" PRId64 " more files%s.", node->checks.free_inodes,
                node->is_disk_full ? ", so the node accepts no writes" : "");
-        ADVISE(judge, "Delete other files from the disk that holds the node's data folder. `df -i` "
-                      "shows its inodes.");
+        ADVISE(judge, FREE_SPACE,
+               "Delete other files from the disk that holds the node's data folder. `df -i` shows "
+               "its inodes.");
         return;
     }
     if (node->is_disk_full) {
@@ -168,7 +184,7 @@ static void judge_disk(struct judge *judge, const struct overview_node *node) {
         EXPLAIN(judge, " Only %" PRIu64 " of its %" PRIu64 " MiB of emergency space are left.",
                 held >> 20, target >> 20);
     }
-    ADVISE(judge, "Free space on the disk that holds the node's data folder.");
+    ADVISE(judge, FREE_SPACE, "Free space on the disk that holds the node's data folder.");
 }
 
 /* Must be called right after judge_disk, because it may append to the "disk full" problem. */
@@ -185,18 +201,22 @@ static void judge_audit(struct judge *judge, const struct overview_node *node) {
                    checks->unrecorded > 0 ? PROBLEM_AUDIT_REFUSING : PROBLEM_AUDIT_SINK_FAILING,
                    "An audit sink has failed%s%s.", has_failed ? " in the last minute: " : "",
                    checks->failing_sinks);
-            ADVISE(judge, "Repair the sink. The log event audit.sink_failed gives the reason.");
+            ADVISE(judge, REMOVE_CAUSE,
+                   "Repair the sink. The log event audit.sink_failed gives the reason.");
         }
     }
     if (checks->unrecorded > 0) {
         EXPLAIN(judge, " The node has refused %s in the last 5 minutes, because no sink worked.",
                 count_text(many, checks->unrecorded, "request", "requests"));
+        ADVISE_WAIT(judge, 5, "The refusals are then reported for 5 more minutes.");
     }
     if (checks->records_missed > 0) {
         REPORT(judge, PROBLEM_AUDIT_RECORDS_LOST,
                "An audit sink has missed %s in the last 15 minutes.",
                count_text(many, checks->records_missed, "record", "records"));
-        ADVISE(judge, "Repair the sink, and copy the missing records from the node's other sinks.");
+        ADVISE(judge, REMOVE_CAUSE,
+               "Repair the sink, and copy the missing records from the node's other sinks.");
+        ADVISE_WAIT(judge, 15, "The problem ends 15 minutes after the last missed record.");
     }
 }
 
@@ -217,48 +237,61 @@ static void judge_node_checks(struct judge *judge, const struct overview_node *n
         REPORT(judge, PROBLEM_UNCHECKED,
                is_older ? "The node was only partly checked, because it runs an older release."
                         : "The node is running, but did not report its state.");
-        ADVISE(judge, is_older ? "Upgrade the node."
-                               : "Check its peer port. If it runs an older release, upgrade it.");
+        if (is_older) {
+            ADVISE(judge, UPGRADE, "Upgrade the node.");
+        } else {
+            ADVISE(judge, REMOVE_CAUSE,
+                   "Check its peer port. If it runs an older release, upgrade it.");
+        }
     }
     if (checks->not_ready[0] != '\0' && !is_failure_explained(judge, node)) {
         REPORT(judge, PROBLEM_NODE_NOT_READY, "The node is not ready: %s", checks->not_ready);
-        ADVISE(judge, "If this lasts, read the node's log.");
+        ADVISE(judge, WAIT, "If this lasts, read the node's log.");
     }
     if (checks->store_errors > 0) {
         REPORT(judge, PROBLEM_STORE_ERRORS, "The node's store has failed to write to the disk.");
-        ADVISE(judge, "Repair the disk and restart the node. If the store is damaged, run on that "
-                      "node: redoubt node rebuild");
+        ADVISE(judge, STOP, "Stop the server.");
+        ADVISE(judge, REPAIR_DISK, "Repair the disk.");
+        ADVISE(judge, START,
+               "Start the server again. If it refuses to start, its message says how to rebuild "
+               "the node.");
     }
     if (checks->refused_certificates[0] != '\0') {
         REPORT(judge, PROBLEM_CERTIFICATE_REFUSED,
                "The node has refused a new certificate (%s), and still uses the old one.",
                checks->refused_certificates);
-        ADVISE(judge, "Correct the files. The log event server.certificate_kept gives the reason.");
+        ADVISE(judge, INSTALL_CERTIFICATE,
+               "Correct the files. The log event server.certificate_kept gives the reason.");
     }
     if (checks->is_reload_refused) {
         REPORT(judge, PROBLEM_RELOAD_REFUSED,
                "The node has refused its new configuration, and still uses the old one.");
-        ADVISE(judge, "Correct the errors and reload. To list them, run on that node: redoubt "
-                      "config check");
+        LOOK(judge, ON_NODE, "To list the errors", "config check");
+        ADVISE(judge, EDIT_SETTINGS, "Correct them.");
+        ADVISE(judge, RELOAD, "Reload the server.");
     }
 }
 
 static void judge_store(struct judge *judge, const struct overview_node_checks *checks) {
     if (checks->is_damaged) {
         REPORT(judge, PROBLEM_STORE_DAMAGED, "A table of the node's store is damaged.");
-        ADVISE(judge,
-               judge->region->n_nodes > 1
-                   ? "Check its disk. The node rebuilds itself as soon as the other voters are "
-                     "a majority. Start or add a node if they are not."
-                   : "Check its disk, and restore the region from a backup or from its "
-                     "failover groups. Undamaged secrets can still be read.");
+        ADVISE(judge, REPAIR_DISK, "Check its disk.");
+        if (judge->region->n_nodes > 1) {
+            ADVISE(judge, WAIT,
+                   "The node rebuilds itself as soon as the other voters are a majority. Start or "
+                   "add a node if they are not.");
+        } else {
+            ADVISE(judge, DECIDE,
+                   "Restore the region from a backup or from its failover groups. Only you can "
+                   "tell which of them has its secrets. Undamaged secrets can still be read.");
+        }
     } else if (checks->has_store_check_failed) {
         REPORT(judge, PROBLEM_UNCHECKED, "The node could not check its store for damage.");
-        ADVISE(judge, "Read the event storage.check_failed in the node's log.");
+        ADVISE(judge, REMOVE_CAUSE, "Read the event storage.check_failed in the node's log.");
     } else if (checks->is_store_unchecked) {
         REPORT(judge, PROBLEM_STORE_UNCHECKED,
                "The node has not finished the first check of its store since it started.");
-        ADVISE(judge, "Wait. The check reads 4 MiB a second.");
+        ADVISE(judge, WAIT, "Wait. The check reads 4 MiB a second.");
     }
 }
 
@@ -270,11 +303,11 @@ static void judge_vitals(struct judge *judge, const struct overview_node *node) 
         REPORT(judge, PROBLEM_NODE_STUCK, "The node is stuck: %s.", checks->not_ready);
         judge->draft.is_urgent = node->is_voter && judge->working <= judge->voters / 2;
         explain_quorum(judge, node);
-        ADVISE(judge, "Check the node's disk. If the disk works, restart the node.");
+        ADVISE(judge, REPAIR_DISK, "Check the node's disk. If the disk works, restart the node.");
     } else if (checks->is_disk_slow) {
         REPORT(judge, PROBLEM_DISK_SLOW, "The node's disk takes more than a second for each sync.");
         EXPLAIN(judge, "%s", node->is_leader ? " It is the leader, so all writes are slow." : "");
-        ADVISE(judge, "Find what else uses the disk, or replace the disk.");
+        ADVISE(judge, REPAIR_DISK, "Find what else uses the disk, or replace the disk.");
     }
     judge_store(judge, checks);
     if (off_ms != 0) {
@@ -283,9 +316,16 @@ static void judge_vitals(struct judge *judge, const struct overview_node *node) 
                (off_ms + MINUTE_MS / 2) / MINUTE_MS,
                checks->clock_ahead_ms != 0 ? "ahead of" : "behind");
         EXPLAIN(judge, "%s", checks->has_wrong_clock ? " The node is not ready." : "");
-        ADVISE(judge, "Check the time synchronization of the machines. A node refuses signatures "
-                      "that are more than 15 minutes off.");
+        ADVISE(judge, SET_CLOCK,
+               "Check the time synchronization of the machines. A node refuses signatures that are "
+               "more than 15 minutes off.");
     }
+}
+
+static void advise_rebuild(struct judge *judge, const char *lead) {
+    ADVISE(judge, STOP, "%s", lead);
+    RUN(judge, ON_NODE, "", "node rebuild");
+    ADVISE(judge, START, "Start the server again.");
 }
 
 static void judge_node(struct judge *judge, const struct overview_node *node) {
@@ -293,21 +333,25 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
         if (!node->is_voter || !lacks_quorum(judge)) { /* else judge_leadership reports it */
             REPORT(judge, PROBLEM_NODE_DOWN, "The node does not answer (%s).", node->address);
             explain_quorum(judge, node);
-            ADVISE(judge,
-                   "Start its server. If it is lost for good: redoubt node remove %016" PRIx64,
-                   node->id);
+            judge_ask(judge, CURE_WILL_RETURN, "", "Will the node come back?");
+            ADVISE(judge, START, "Start its server.");
+            OTHERWISE(judge);
+            RUN(judge, HERE, "If it is lost for good", "node remove %016" PRIx64, node->id);
         }
         return;
     }
     if (node->has_twin) {
         REPORT(judge, PROBLEM_NODE_DUPLICATE, "Two processes run with this node's identity.");
         explain_quorum(judge, node);
-        ADVISE(judge, "Stop one of the two processes.");
+        ADVISE(judge, STOP_DUPLICATE, "Stop one of the two processes.");
     } else if (node->is_outdated && !node->checks.is_damaged) {
         REPORT(judge, PROBLEM_NODE_OUTDATED,
                "The node's disk has lost acknowledged writes, so it neither votes nor serves.");
         explain_quorum(judge, node);
-        ADVISE(judge, "Run on that node: redoubt node rebuild");
+        judge_ask(judge, CURE_IS_BRIEF, "", "Does the node rebuild itself within a minute?");
+        ADVISE(judge, WAIT, "The node rebuilds itself as soon as its region has a leader.");
+        OTHERWISE(judge);
+        advise_rebuild(judge, "If it does not, stop its server.");
     }
     if (node->is_sealed) {
         REPORT(judge, PROBLEM_NODE_SEALED, "The node is sealed, so it serves no secrets.");
@@ -315,7 +359,7 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
             EXPLAIN(judge, " It is the leader, so the region was only partly checked.");
             judge_explain_effects(judge);
         }
-        ADVISE(judge, "Run on that node: redoubt key unseal");
+        RUN(judge, ON_NODE, "", "key unseal");
     }
     judge_vitals(judge, node);
     judge_disk(judge, node);
@@ -329,7 +373,8 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
         REPORT(judge, PROBLEM_BACKUP_TARGET_UNUSABLE,
                "The node cannot write to the backup target, so backups would stop if it became "
                "the leader.");
-        ADVISE(judge, "Give it access. The log event backup.target_unusable gives the reason.");
+        ADVISE(judge, REMOVE_CAUSE,
+               "Give it access. The log event backup.target_unusable gives the reason.");
     }
 }
 
@@ -350,12 +395,18 @@ static void judge_leadership(struct judge *judge) {
     }
     REPORT(judge, PROBLEM_NO_LEADER, "The region has no leader, so it accepts no writes.");
     if (!lacks_quorum(judge)) {
-        ADVISE(judge, "If this lasts, check the connections between its nodes.");
+        ADVISE_AT(judge, BETWEEN(region->region, region->region), REPAIR_LINK,
+                  "If this lasts, check the connections between its nodes.");
     } else {
         EXPLAIN(judge, " It needs %u of its %u voters, and has %u.", judge->voters / 2 + 1,
                 judge->voters, judge->working);
-        ADVISE(judge, "Start or repair the missing voters. If they are lost for good, see: redoubt "
-                      "node recover --help");
+        judge_ask(judge, CURE_WILL_RETURN, region->region, "Will the missing voters come back?");
+        ADVISE(judge, START, "Start or repair the missing voters.");
+        OTHERWISE(judge);
+        LOOK(judge, HERE, "If they are lost for good, see", "node recover --help");
+        ADVISE(judge, DECIDE,
+               "Only you can choose the node that goes on alone, and accept the loss of the writes "
+               "that it lacks.");
     }
     for (size_t i = 0; lacks_quorum(judge) && i < region->n_nodes; i++) {
         const struct overview_node *node = &region->nodes[i];
@@ -384,21 +435,24 @@ static void judge_group(struct judge *judge) {
     if (changes > LEADER_CHANGES) {
         REPORT(judge, PROBLEM_LEADER_FLAPPING,
                "The leader has changed %" PRIu64 " times in the last 15 minutes.", changes);
-        ADVISE(judge, "Look for a slow disk, an overloaded CPU, or packet loss between the nodes.");
+        ADVISE(judge, REMOVE_CAUSE,
+               "Look for a slow disk, an overloaded CPU, or packet loss between the nodes.");
+        ADVISE_WAIT(judge, 15, "The problem ends up to 15 minutes after its cause.");
     }
     if (unserved >= UNSERVED_MIN && unserved > requests / UNSERVED_SHARE) {
         REPORT(judge, PROBLEM_REQUESTS_FAILING,
                "%" PRIu64 " of %" PRIu64 " requests failed with a 5xx status in the last minute.",
                unserved, requests);
-        ADVISE(judge,
-               "Repair the other problems first. If there are none, search the logs of the "
-               "region's nodes for request.unavailable and request.failed, which give the causes.");
+        ADVISE(judge, CURE_OTHERS, "Repair the other problems first.");
+        ADVISE_WAIT(judge, 1,
+                    "If this one lasts another minute, search the logs of the region's nodes for "
+                    "request.unavailable and request.failed, which give the causes.");
     }
     if (region->n_nodes > 0 && level > region->level) {
         REPORT(judge, PROBLEM_LEVEL_BEHIND,
                "The region runs at level %u, although all of its nodes support level %u.",
                (unsigned)region->level, (unsigned)level);
-        ADVISE(judge, "To finish the upgrade, run in that region: redoubt node raise-level");
+        RUN(judge, IN(region->region), "To finish the upgrade", "node raise-level");
     }
 }
 
@@ -413,100 +467,27 @@ static void judge_authority(struct judge *judge) {
             REPORT(judge, PROBLEM_AUTHORITY_ENDING,
                    "The certificate authority ends in %s, and so do all its certificates.",
                    count_text(many, (uint64_t)left_s / DAY_S, "day", "days"));
-            ADVISE(judge, "Replace the authority as the manual's page \"Nodes\" describes.");
+            ADVISE(judge, INSTALL_CERTIFICATE,
+                   "Replace the authority as the manual's page \"Nodes\" describes.");
             return;
         }
     }
 }
 
-/* --- backups --- */
-
-/* Reports an overdue backup or test restore. If `is_failing` is set, the caller has just reported
- * that backups are failing, and the findings are appended to that problem. */
-static void judge_backup_ages(struct judge *judge, bool is_failing) {
-    const struct backup_brief *backup = &judge->region->backup;
-    const struct overview_checks *checks = &judge->region->checks;
-    const int64_t now_ms = judge->overview->now_ms;
-    const bool is_unverified = backup->proven_ms != 0
-                                   ? (now_ms - backup->proven_ms) / 2 > checks->verify_interval_ms
-                                   : checks->first_backup_ms != 0 &&
-                                         now_ms - checks->first_backup_ms > FIRST_VERIFICATION_MS;
-
-    if (backup->newest_ms == 0 || (now_ms - backup->newest_ms) / 2 > checks->backup_interval_ms) {
-        if (is_failing) {
-            EXPLAIN(judge, " The next backup is overdue.");
-        } else {
-            REPORT(judge, PROBLEM_BACKUP_OVERDUE,
-                   "No backup was taken within twice the backup interval.");
-            ADVISE(judge, "Unless `redoubt backup status` shows a running backup, start one: "
-                          "redoubt backup create");
-        }
-    }
-    if (checks->verify_interval_ms > 0 && is_unverified) {
-        if (is_failing) {
-            EXPLAIN(judge, " The next test restore is overdue.");
-        } else {
-            REPORT(judge, PROBLEM_BACKUP_UNPROVEN,
-                   "No test restore has succeeded within twice the verify interval.");
-            ADVISE(judge, "`redoubt backup status` shows why. To test now: redoubt backup verify");
-        }
-    }
-}
-
-static void judge_backup_objects(struct judge *judge) {
-    const struct backup_brief *backup = &judge->region->backup;
-
-    if (backup->is_unrepaired) {
-        REPORT(judge, PROBLEM_BACKUP_DAMAGED,
-               "The newest backup needs an object that is missing or damaged.");
-        ADVISE(judge, "The server repairs this itself. To follow progress: redoubt backup status");
-    } else if (backup->is_damaged) {
-        REPORT(judge, PROBLEM_BACKUP_DAMAGED,
-               "Missing or damaged objects were found in the backup target in the last hour. The "
-               "newest backup is intact.");
-        ADVISE(judge, "Find the cause. To see what can be restored: redoubt backup list");
-    } else if (backup->faults > 0) {
-        REPORT(judge, PROBLEM_BACKUP_GAPS, "Objects of older backups are missing or damaged.");
-        ADVISE(judge, "To see what can be restored: redoubt backup list");
-    }
-    if (backup->locked > 0) {
-        REPORT(judge, PROBLEM_BACKUP_LOCKED,
-               "The server cannot check older backups, because they need a former root key.");
-        ADVISE(judge, "To check them: redoubt backup verify --recovery-key FILE");
-    }
-}
-
-static void judge_backup(struct judge *judge) {
-    const struct backup_brief *backup = &judge->region->backup;
-    const struct overview_checks *checks = &judge->region->checks;
-    const bool is_failing =
-        backup->is_there &&
-        (backup->is_failing || (backup->lag_ms != UINT64_MAX && backup->lag_ms > BACKUP_LATE_MS));
-    const bool is_unknown =
-        checks->has_backup_target && (!checks->is_backup_known || backup->lag_ms == UINT64_MAX);
-
-    if (is_failing) {
-        REPORT(judge, PROBLEM_BACKUP_FAILING,
-               "Backups are failing, so recent writes may be missing from the backup target.");
-        ADVISE(judge, "To see the reason: redoubt backup status");
-    } else if ((is_unknown || backup->is_unchecked) && !judge_has_sealed_leader(judge->region)) {
-        REPORT(judge, PROBLEM_UNCHECKED,
-               is_unknown ? "Backups were not checked, because the target has not answered yet."
-                          : "Backups were only partly checked, because the leader is still reading "
-                            "the target.");
-        ADVISE(judge, "To see the details: redoubt backup status");
-    }
-    if (checks->is_backup_known) {
-        judge_backup_ages(judge, is_failing);
-    }
-    judge_backup_objects(judge);
-    if (checks->is_there && !checks->has_backup_target) {
-        REPORT(judge, PROBLEM_NO_BACKUPS, "The region has no backups.");
-        ADVISE(judge, "To begin them: redoubt config set backup.target=PLACE");
-    }
-}
-
 /* --- the region --- */
+
+static void advise_rotations(struct judge *judge) {
+    LOOK(judge, HERE, "To list the secrets", "rotation status --failing");
+    ADVISE(judge, REMOVE_CAUSE, "Remove each cause.");
+    RUN(judge, HERE, "Then try again", "rotation run SECRET --retry");
+}
+
+static void advise_lockouts(struct judge *judge) {
+    LOOK(judge, IN(judge->region->region), "To see the reasons", "resource-policy lockouts");
+    ADVISE(judge, DECIDE,
+           "Only you can tell who should have access. Change each policy, or remove it with "
+           "`redoubt resource-policy remove`.");
+}
 
 static void judge_secrets(struct judge *judge) {
     const struct overview_checks *checks = &judge->region->checks;
@@ -518,31 +499,36 @@ static void judge_secrets(struct judge *judge) {
                "%s promoted in another region and can still be written in %s, so there may be two "
                "writable primaries.",
                count_text(many, checks->promoted_elsewhere, "secret was", "secrets were"), own);
-        ADVISE(judge, "To list the secrets and your choices, run in %s: redoubt region rejoin",
-               own);
+        LOOK(judge, IN(own), "To list the secrets", "region rejoin");
+        judge_ask(judge, CURE_IS_WANTED, own, SAYING("Should these secrets stay in %s?", own));
+        RUN(judge, HERE, "Only you can tell which of two secrets is right. To keep both",
+            "region rejoin --keep NAMES");
+        OTHERWISE(judge);
+        RUN(judge, HERE, "To keep only the promoted secret", "region rejoin --delete NAMES");
     }
     if (checks->copies_failed > 0) {
         REPORT(judge, PROBLEM_COPIES_FAILED, "%s failed.",
                count_text(many, checks->copies_failed, "copy to another account has",
                           "copies to other accounts have"));
-        ADVISE(judge, "To see the reasons: redoubt replication status");
+        LOOK(judge, HERE, "To see the reasons", "replication status");
+        ADVISE(judge, REMOVE_CAUSE, "Remove each cause, or stop that copy.");
     }
     if (checks->rotations_failing > 0) {
         REPORT(judge, PROBLEM_ROTATIONS_FAILING, "%s failing.",
                count_text(many, checks->rotations_failing, "rotation is", "rotations are"));
-        ADVISE(judge, "To list the secrets: redoubt rotation status --failing");
+        advise_rotations(judge);
     }
     if (judge->region->overdue > 0) {
         REPORT(judge, PROBLEM_ROTATIONS_OVERDUE, "%s overdue.",
                count_text(many, judge->region->overdue, "rotation is", "rotations are"));
-        ADVISE(judge, "To list the secrets: redoubt rotation status --failing");
+        advise_rotations(judge);
     }
     if (checks->locked > 0) {
         REPORT(judge, PROBLEM_SECRETS_LOCKED,
                "Resource policies prevent everybody from reading %s%s%s",
                count_text(many, checks->locked, "secret", "secrets"),
                checks->locked_names[0] != '\0' ? ", such as " : ".", checks->locked_names);
-        ADVISE(judge, "To see the reasons, run in %s: redoubt resource-policy lockouts", own);
+        advise_lockouts(judge);
     }
     if (checks->keys_differ > 0) {
         REPORT(judge, PROBLEM_GROUP_KEYS_DIFFER,
@@ -550,30 +536,30 @@ static void judge_secrets(struct judge *judge) {
                "read depends on the member.",
                count_text(many, checks->keys_differ, "secret of a failover group has",
                           "secrets of failover groups have"));
-        ADVISE(
-            judge,
-            "To have one key, run `redoubt failover-group update GROUP --take-keys`, create a key, "
-            "and name it in UpdateSecret.");
+        ADVISE(judge, DECIDE,
+               "Only you can tell who should read them. Give the keys one state and policy. To "
+               "have one key instead, run `redoubt failover-group update GROUP --take-keys`, "
+               "create a key, and name it in UpdateSecret.");
     }
     if (checks->ungrouped > 0) {
         REPORT(judge, PROBLEM_GROUP_SECRETS_OUTSIDE,
                "%s the prefix of a failover group, but not the group's protection.",
                count_text(many, checks->ungrouped, "secret has", "secrets have"));
-        ADVISE(judge,
-               "If a failover has interrupted the creation or widening of the group, run `redoubt "
-               "switchover --to %s --group GROUP`, and then `redoubt failover-group update GROUP` "
-               "with its prefix.",
-               own);
+        RUN(judge, HERE, "If a failover has interrupted the creation or widening of the group",
+            "switchover --to %s --group GROUP", own);
+        RUN(judge, HERE, "Then name the group's prefix again",
+            "failover-group update GROUP --prefix PREFIX");
     }
     if (checks->partly_locked > 0) {
         REPORT(judge, PROBLEM_SECRETS_PARTLY_LOCKED,
                "%s a resource policy that denies some actions to everybody.",
                count_text(many, checks->partly_locked, "secret has", "secrets have"));
-        ADVISE(judge, "To see the reasons, run in %s: redoubt resource-policy lockouts", own);
+        advise_lockouts(judge);
     }
 }
 
-/* Reports what a wrong clock or a former release has left in the stored secrets. */
+/* Reports rotations that a wrong clock has postponed, and versions that an older release has copied
+ * to a group's members under the wrong KMS key. */
 static void judge_leftovers(struct judge *judge) {
     const struct overview_checks *checks = &judge->region->checks;
     const char *own = judge->region->region;
@@ -582,10 +568,13 @@ static void judge_leftovers(struct judge *judge) {
     if (checks->misdated > 0) {
         REPORT(judge, PROBLEM_CLOCK_OFF, "%s scheduled by a clock that was far ahead of this one.",
                count_text(many, checks->misdated, "rotation was", "rotations were"));
-        ADVISE(judge, judge->region->level < LEVEL_OF_REDATING
-                          ? "Upgrade the region's nodes, and run in it: redoubt node raise-level"
-                          : "Check the clocks. The leader repairs the schedules, usually within "
-                            "ten minutes.");
+        if (judge->region->level < LEVEL_OF_REDATING) {
+            ADVISE(judge, UPGRADE, "Upgrade the region's nodes.");
+            RUN(judge, IN(own), "", "node raise-level");
+        } else {
+            ADVISE(judge, SET_CLOCK, "Check the clocks.");
+            ADVISE_WAIT(judge, 10, "The leader repairs the schedules, usually within ten minutes.");
+        }
     }
     if (checks->unguarded > 0) {
         REPORT(judge, PROBLEM_GROUP_VERSIONS_UNGUARDED,
@@ -593,8 +582,10 @@ static void judge_leftovers(struct judge *judge) {
                "them to callers whom that key refuses.",
                count_text(many, checks->unguarded, "secret has", "secrets have"),
                checks->unguarded_group);
-        ADVISE(judge, "Run in %s: redoubt failover-group update %s --former-keys", own,
-               checks->unguarded_group);
+        LOOK(judge, IN(own), "To see what the repair needs",
+             "failover-group update %s --former-keys --dry-run", checks->unguarded_group);
+        ADVISE(judge, REMOVE_CAUSE, "Add or map the keys that it names.");
+        RUN(judge, HERE, "Then", "failover-group update %s --former-keys", checks->unguarded_group);
     }
 }
 
@@ -605,12 +596,13 @@ static void judge_leader_checks(struct judge *judge) {
         REPORT(judge, PROBLEM_UNCHECKED,
                "The region was only partly checked: its leader did not answer, or a node runs an "
                "older release.");
-        ADVISE(judge, "Try again. If this lasts, upgrade all of the region's nodes.");
+        ADVISE(judge, WAIT, "Try again.");
+        ADVISE(judge, UPGRADE, "If this lasts, upgrade all of the region's nodes.");
     } else if (checks->is_there && (checks->counted_ms == 0 || !checks->is_overdue_known) &&
                !judge_has_sealed_leader(judge->region)) {
         REPORT(judge, PROBLEM_UNCHECKED,
                "The leader has not finished checking the secrets and their rotations.");
-        ADVISE(judge, "Try again. If this lasts, read the leader's log.");
+        ADVISE(judge, WAIT, "Try again. If this lasts, read the leader's log.");
     }
 }
 
@@ -673,5 +665,5 @@ enum errc overview_judge(struct overview *overview) {
         judge_leftovers(&judge);
     }
     store_draft(&judge);
-    return OK;
+    return judge.lacks_memory ? ERR_NO_MEMORY : OK;
 }

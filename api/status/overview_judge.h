@@ -19,16 +19,57 @@ struct judge {
     uint64_t node;                 /* the id of the node that is being evaluated, or 0 */
     struct overview_problem draft; /* the latest finding, which is not in a list yet */
     enum severity severity;
+    struct cure_step steps[CURE_STEPS]; /* the draft's cure borrows this array */
+    const char *answer;                 /* the answer for which the next steps apply, or "" */
+    bool lacks_memory;
 };
+
+/* The place of a step. A NULL kind stands for the place of the finding, and is left out of the
+ * step's text. A NULL region stands for the region of the finding. */
+struct place {
+    const char *kind, *region, *peer;
+};
+
+#define HERE                 ((struct place){NULL, NULL, NULL})
+#define IN(region)           ((struct place){CURE_IN_REGION, region, NULL})
+#define BETWEEN(from, to)    ((struct place){CURE_IN_REGION, from, to})
+#define ON_NODE              ((struct place){CURE_ON_NODE, NULL, NULL})
+#define WITH_CA_KEY          ((struct place){CURE_WITH_CA_KEY, NULL, NULL})
+#define EVERYWHERE_BUT(peer) ((struct place){CURE_EVERYWHERE, "", peer})
+#define NEW_MACHINE          ((struct place){CURE_NEW_MACHINE, "", NULL})
 
 /* Stores the previous finding, and returns an empty draft for the next one. */
 struct overview_problem *judge_begin(struct judge *judge, enum problem_kind kind);
 void judge_append(char text[OVERVIEW_SENTENCE], const char *fmt, ...) PRINTF_LIKE(2, 3);
 
-/* REPORT begins a finding. EXPLAIN appends to its description, and ADVISE to its suggested fix. */
+/* REPORT begins a finding, and EXPLAIN appends to its description. */
 #define REPORT(judge, kind, ...) judge_append(judge_begin(judge, kind)->what, __VA_ARGS__)
 #define EXPLAIN(judge, ...)      judge_append((judge)->draft.what, __VA_ARGS__)
-#define ADVISE(judge, ...)       judge_append((judge)->draft.fix, __VA_ARGS__)
+
+/* overview_advice.c */
+struct cure_step *judge_add_act(struct judge *judge, enum cure_act act, struct place place,
+                                const char *fmt, ...) PRINTF_LIKE(4, 5);
+/* `lead` says what the command is for. It may be "" unless the place is HERE. */
+void judge_add_command(struct judge *judge, enum cure_act act, struct place place, const char *lead,
+                       const char *fmt, ...) PRINTF_LIKE(5, 6);
+/* The following steps apply after the answer "yes", and those behind OTHERWISE after "no". A person
+ * reads only the steps, so the first step for "no" must name its condition. */
+void judge_ask(struct judge *judge, const char *question, const char *subject, const char *text);
+const char *judge_format(char out[CURE_TEXT], const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Adds the steps that set up a new region, or a new machine for `witness` unless that is NULL. */
+void judge_advise_invitation(struct judge *judge, const char *lead, const char *witness);
+void judge_advise_lag(struct judge *judge, const char *peer);
+
+/* These macros append a step to the cure of the latest finding. */
+#define ADVISE_AT(judge, place, act, ...) judge_add_act(judge, ACT_##act, place, __VA_ARGS__)
+#define ADVISE(judge, act, ...)           judge_add_act(judge, ACT_##act, HERE, __VA_ARGS__)
+#define RUN(judge, place, ...)            judge_add_command(judge, ACT_RUN, place, __VA_ARGS__)
+#define LOOK(judge, place, ...)           judge_add_command(judge, ACT_LOOK, place, __VA_ARGS__)
+/* A finding that describes the last minutes outlasts its cause by that time. */
+#define ADVISE_WAIT(judge, minutes, text)                                                          \
+    (ADVISE(judge, WAIT, text)->seconds = UINT64_C(60) * (minutes))
+#define OTHERWISE(judge) ((judge)->answer = "no")
+#define SAYING(...)      judge_format((char[CURE_TEXT]){""}, __VA_ARGS__)
 
 /* Returns NULL if the overview does not have the region. */
 const struct overview_region *judge_find_region(const struct overview *overview, const char *name);
@@ -39,10 +80,12 @@ bool judge_is_out_of_service(const struct overview_region *region);
  * peers to the description of that problem. */
 void judge_explain_effects(struct judge *judge);
 void judge_explain_group_effects(struct judge *judge);
-/* Counts the failover groups in which the silent region follows a primary that answers. */
-uint64_t judge_count_followed_groups(const struct judge *judge);
-/* Returns another member of a failover group whose primary is the silent region, or NULL. */
-const char *judge_find_group_heir(const struct judge *judge);
+/* Appends the number of changes that `from` cannot send to `to`, if there are any. */
+void judge_explain_waiting_changes(struct judge *judge, const char *from, const char *to);
+/* Returns the region from which `region` copies its identities if that home is out of service, and
+ * NULL otherwise. */
+const struct overview_region *judge_find_failed_home(const struct overview *overview,
+                                                     const struct overview_region *region);
 /* Returns the report of `group` by `region`, or NULL if the region does not report as a member. */
 const struct group_summary *judge_find_group(const struct overview_region *region,
                                              const struct group_summary *group);
@@ -52,8 +95,9 @@ void judge_failover_groups(struct judge *judge);
 void judge_conclude_groups(struct overview *overview);
 /* In the following functions, `group` must be a result of overview_group_source. */
 void judge_report_no_majority(struct judge *judge, const struct group_summary *group);
-/* Ends an advice that has begun with a condition, such as "If that region is lost". */
-void judge_advise_failover(struct judge *judge, const struct group_summary *group);
+/* Adds the steps for the answer "no". `condition` is a text such as "If that region is lost". */
+void judge_advise_failover(struct judge *judge, const struct group_summary *group,
+                           const char *condition);
 /* Call this after reporting that a member cannot store some secrets. */
 void judge_explain_unstored(struct judge *judge, const struct group_summary *group);
 void judge_recovering(struct judge *judge, const struct group_summary *group,
@@ -66,7 +110,12 @@ bool judge_knows_more(const struct group_summary *a, const struct group_summary 
 
 /* Returns the best report of the identities' group, or NULL if no region is a member. */
 const struct group_summary *judge_find_identities(const struct overview *overview);
+bool judge_are_identities_writable(const struct overview *overview,
+                                   const struct group_summary *group);
+/* Call this only if a failover group with the same members fails over by itself. */
+void judge_advise_automatic_identities(struct judge *judge, const struct group_summary *identities);
 void judge_identities(struct judge *judge);
+void judge_backup(struct judge *judge);
 void judge_losses(struct judge *judge);
 /* `own` is the report of the node that is being evaluated. */
 void judge_settings(struct judge *judge, const struct settings_report *own);

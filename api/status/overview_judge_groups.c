@@ -54,23 +54,21 @@ bool overview_group_is_writable(const struct overview *overview,
            (!group_summary_needs_majority(group) || group->has_majority);
 }
 
-uint64_t judge_count_followed_groups(const struct judge *judge) {
+static uint64_t count_followed_groups(const struct judge *judge) {
     const struct overview *overview = judge->overview;
     uint64_t n = 0;
 
     for (size_t i = 0; i < overview->n_regions; i++) {
         for (size_t k = 0; k < overview->regions[i].n_groups; k++) {
-            const struct group_summary *group = &overview->regions[i].groups[k];
-            for (size_t m = 0; m < group->n_members; m++) {
-                n += strcmp(group->members[m].region, judge->region->region) == 0 ? 1 : 0;
-            }
+            n +=
+                group_summary_lists(&overview->regions[i].groups[k], judge->region->region) ? 1 : 0;
         }
     }
     return n;
 }
 
 void judge_explain_group_effects(struct judge *judge) {
-    const uint64_t n = judge_count_followed_groups(judge);
+    const uint64_t n = count_followed_groups(judge);
     char many[COUNT_TEXT];
 
     if (n > 0) {
@@ -79,19 +77,26 @@ void judge_explain_group_effects(struct judge *judge) {
     }
 }
 
-const char *judge_find_group_heir(const struct judge *judge) {
-    const struct overview *overview = judge->overview;
+/* The group waits for the other members, which this report does not list. */
+static void advise_waiting_for_members(struct judge *judge, const struct group_summary *group) {
+    judge_ask(judge, CURE_IS_BRIEF, "", "Will a majority of the members be back soon?");
+    ADVISE_AT(judge, EVERYWHERE_BUT(judge->region->region), START,
+              "Start or reconnect the other members.");
+    judge_advise_failover(judge, group, "If they are lost");
+}
 
-    for (size_t i = 0; i < overview->n_regions; i++) {
-        for (size_t k = 0; k < overview->regions[i].n_groups; k++) {
-            const struct group_summary *group = &overview->regions[i].groups[k];
-            if (overview_group_source(overview, group) == group &&
-                strcmp(group->primary, judge->region->region) == 0) {
-                return overview->regions[i].region;
-            }
-        }
+/* Without a majority, the loss of `region` alone is no reason to go on: other members may only be
+ * cut off, and may have acknowledged writes that this region lacks. */
+static void advise_waiting_for(struct judge *judge, const struct group_summary *group,
+                               const char *region) {
+    if (group_summary_needs_majority(group) && !group->has_majority) {
+        advise_waiting_for_members(judge, group);
+        return;
     }
-    return NULL;
+    judge_ask(judge, CURE_IS_BRIEF, region, SAYING("Will %s be back soon?", region));
+    ADVISE_AT(judge, BETWEEN(region, judge->region->region), START,
+              "Check %s and the connections to it.", region);
+    judge_advise_failover(judge, group, "If that region is lost");
 }
 
 static void judge_primary(struct judge *judge, const struct group_summary *group) {
@@ -109,24 +114,24 @@ static void judge_primary(struct judge *judge, const struct group_summary *group
     if (group_summary_is(group, GROUP_IS_FENCED)) {
         EXPLAIN(judge, "%s is handing it over to %s, and waits for that region's answer.", own,
                 group->switching_to);
-        ADVISE(judge, "The switchover ends when %s answers. If that region is lost",
-               group->switching_to);
+        advise_waiting_for(judge, group, group->switching_to);
     } else if (group_summary_is(group, GROUP_IS_RESTARTED)) {
         EXPLAIN(judge, "its primary %s has restarted, and waits for a majority of the members.",
                 own);
-        ADVISE(judge, "Start or reconnect the other members. If they are lost");
+        advise_waiting_for_members(judge, group);
     } else if (group_summary_is(group, GROUP_IS_FOLLOWER)) {
         EXPLAIN(judge, "its primary %s does not answer, or has not finished taking over.",
                 group->primary);
-        ADVISE(judge, "Check %s and the connections to it. If that region is lost", group->primary);
+        advise_waiting_for(judge, group, group->primary);
     } else if (group_summary_needs_majority(group) && !group->has_majority) {
         EXPLAIN(judge, "%s is taking over, and waits for a majority of the members.", own);
-        ADVISE(judge, "Start or reconnect the other members. If they are lost");
+        advise_waiting_for_members(judge, group);
     } else {
         EXPLAIN(judge, "%s is taking over, and collects the changes of the other members.", own);
-        ADVISE(judge, "The failover ends by itself. If it does not");
+        judge_ask(judge, CURE_IS_BRIEF, own, "Does the failover end within a minute?");
+        ADVISE(judge, WAIT, "The failover ends by itself.");
+        judge_advise_failover(judge, group, "If it does not");
     }
-    judge_advise_failover(judge, group);
 }
 
 static bool disagrees(const struct group_summary *report, const struct group_summary *group) {
@@ -150,8 +155,10 @@ static void judge_agreement(struct judge *judge, const struct group_summary *gro
         } else if (report->is_writable) {
             EXPLAIN(judge, " Writes in %s will become conflicts.", region->region);
         }
-        ADVISE(judge, "Keep clients away from %s, and repair its connection to %s.", region->region,
-               group->primary);
+        ADVISE_AT(judge, IN(region->region), DIVERT_CLIENTS, "Keep clients away from %s.",
+                  region->region);
+        ADVISE_AT(judge, BETWEEN(region->region, group->primary), REPAIR_LINK,
+                  "Repair its connection to %s.", group->primary);
     }
 }
 
@@ -178,35 +185,54 @@ static void judge_member(struct judge *judge, const struct group_summary *group,
         REPORT(judge, PROBLEM_GROUP_MEMBER_REFUSING,
                "%s refuses the changes of the failover group %s: %s", member->region, group->name,
                member->refusal);
-        ADVISE(judge,
-               "Remove the cause, or remove the member with `redoubt failover-group update`.");
+        judge_ask(judge, CURE_IS_WANTED, member->region,
+                  SAYING("Should %s stay a member?", member->region));
+        ADVISE_AT(judge, IN(member->region), REMOVE_CAUSE, "Remove the cause.");
+        OTHERWISE(judge);
+        RUN(judge, HERE, "To remove the member instead", "failover-group update %s --remove-%s %s",
+            group->name, member->is_witness ? "witness" : "region", member->region);
     } else if (member->is_silent) {
         if (!is_silence_explained(judge, group, member)) {
             REPORT(judge, PROBLEM_GROUP_MEMBER_SILENT,
                    "%s does not answer the primary of the failover group %s.", member->region,
                    group->name);
-            ADVISE(judge, "Check the connection from %s to %s. The member catches up by itself.",
-                   own, member->region);
+            ADVISE_AT(judge, BETWEEN(own, member->region), REPAIR_LINK,
+                      "Check the connection from %s to %s. The member catches up by itself.", own,
+                      member->region);
         }
     } else if (member->is_joining) {
         REPORT(judge, PROBLEM_GROUP_MEMBER_JOINING,
                "%s has no complete copy of the failover group %s yet, so it cannot take over.",
                member->region, group->name);
-        ADVISE(judge, "To follow progress: redoubt replication status --region %s", member->region);
+        ADVISE(judge, WAIT, "Wait for the copy.");
+        LOOK(judge, HERE, "To follow progress", "replication status --region %s", member->region);
     } else if (member->is_recovering) {
         judge_recovering(judge, group, member);
     } else if (member->lag_ms > LAG_MAX_MS) {
         REPORT(judge, PROBLEM_GROUP_LAG, "%s is %" PRId64 " s behind in the failover group %s.",
                member->region, member->lag_ms / 1000, group->name);
-        ADVISE(judge, "To list the secrets: redoubt replication status --region %s",
-               member->region);
+        judge_advise_lag(judge, member->region);
     }
     if (member->failed > 0) {
         REPORT(judge, PROBLEM_GROUP_SECRETS_FAILED, "%s cannot store %s of the failover group %s.",
                member->region, count_text(many, member->failed, "secret", "secrets"), group->name);
         judge_explain_unstored(judge, group);
-        ADVISE(judge, "To see the reasons: redoubt replication status --region %s", member->region);
+        LOOK(judge, HERE, "To see the reasons", "replication status --region %s", member->region);
+        ADVISE_AT(judge, IN(member->region), REMOVE_CAUSE,
+                  "Remove the causes, or delete those secrets.");
     }
+}
+
+static void advise_conflicts(struct judge *judge, const struct group_summary *group) {
+    LOOK(judge, IN(judge->region->region), "To list the conflicts", "failover-group conflicts %s",
+         group->name);
+    judge_ask(judge, CURE_IS_WANTED, "", "Should the kept value become the current one?");
+    RUN(judge, HERE, "Only you can tell which value is right. To make a kept value current",
+        "failover-group conflicts --restore ID");
+    RUN(judge, HERE, "Then", "failover-group conflicts --discard ID");
+    OTHERWISE(judge);
+    RUN(judge, HERE, "To give a kept value up for good",
+        "failover-group conflicts --discard ID --force");
 }
 
 void judge_failover_groups(struct judge *judge) {
@@ -231,8 +257,7 @@ void judge_failover_groups(struct judge *judge) {
                    group->name,
                    count_text(many, group->conflicts, "conflict that waits", "conflicts that wait"),
                    region->region);
-            ADVISE(judge, "To list the conflicts, run in %s: redoubt failover-group conflicts %s",
-                   region->region, group->name);
+            advise_conflicts(judge, group);
         }
     }
 }

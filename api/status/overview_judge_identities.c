@@ -22,7 +22,8 @@ const struct group_summary *judge_find_identities(const struct overview *overvie
     return best;
 }
 
-static bool is_writable(const struct overview *overview, const struct group_summary *group) {
+bool judge_are_identities_writable(const struct overview *overview,
+                                   const struct group_summary *group) {
     return group->is_writable &&
            !judge_is_out_of_service(judge_find_region(overview, group->primary));
 }
@@ -43,19 +44,27 @@ static bool has_stopped_group(const struct judge *judge) {
 static void judge_group(struct judge *judge, const struct group_summary *group) {
     const char *own = judge->region->region;
 
-    if (!is_writable(judge->overview, group) && !has_stopped_group(judge)) {
+    if (!judge_are_identities_writable(judge->overview, group) && !has_stopped_group(judge)) {
         const bool lacks_majority = group_summary_is(group, GROUP_IS_PRIMARY);
 
         REPORT(judge, PROBLEM_IDENTITIES_UNWRITABLE,
                "Users, keys and policies cannot be changed: their home %s %s.", group->primary,
                group_summary_is(group, GROUP_IS_FOLLOWER) ? "does not answer"
                                                           : "waits for the other regions");
-        ADVISE(judge,
-               lacks_majority ? "Bring the missing regions back, or run in %s: redoubt "
-                                "failover-group update " IDENTITY_GROUP " --acks 1"
-                              : "Start or reconnect the missing regions. If they are lost: redoubt "
-                                "region move-home %s --force",
-               own);
+        if (group_summary_needs_majority(group) || !group_summary_is(group, GROUP_IS_FOLLOWER)) {
+            judge_ask(judge, CURE_IS_BRIEF, "", "Will a majority of the members be back soon?");
+        } else {
+            judge_ask(judge, CURE_IS_BRIEF, group->primary,
+                      SAYING("Will %s be back soon?", group->primary));
+        }
+        ADVISE_AT(judge, EVERYWHERE_BUT(own), START, "Start or reconnect the missing regions.");
+        OTHERWISE(judge);
+        if (lacks_majority) {
+            RUN(judge, IN(own), "If they are lost", "failover-group update %s --acks 1",
+                IDENTITY_GROUP);
+        } else {
+            RUN(judge, IN(own), "If they are lost", "region move-home %s --force", own);
+        }
     }
     for (size_t i = 0; i < group->n_members; i++) {
         const struct group_member_summary *member = &group->members[i];
@@ -64,8 +73,21 @@ static void judge_group(struct judge *judge, const struct group_summary *group) 
             REPORT(judge, PROBLEM_GROUP_MEMBER_REFUSING,
                    "%s refuses the changes of users, keys and policies: %s", member->region,
                    member->refusal);
-            ADVISE(judge, "See: redoubt failover-group show " IDENTITY_GROUP);
+            LOOK(judge, HERE, "See", "failover-group show %s", IDENTITY_GROUP);
+            ADVISE_AT(judge, IN(member->region), REMOVE_CAUSE, "Remove the cause.");
         }
+    }
+}
+
+void judge_advise_automatic_identities(struct judge *judge,
+                                       const struct group_summary *identities) {
+    if (identities->is_automatic) {
+        LOOK(judge, IN(identities->primary), "To see which member is missing",
+             "failover-group show %s", IDENTITY_GROUP);
+        ADVISE(judge, WAIT, "A member counts again when it answers and has caught up.");
+    } else {
+        RUN(judge, IN(identities->primary), "If this lasts",
+            "failover-group update %s --acks majority --automatic", IDENTITY_GROUP);
     }
 }
 
@@ -83,12 +105,10 @@ static void judge_protection(struct judge *judge, const struct group_summary *id
             "The failover group %s fails over by itself, but users, keys and policies would not.",
             group->name);
         if (identities != NULL) {
-            ADVISE(judge, "See: redoubt failover-group show " IDENTITY_GROUP);
+            judge_advise_automatic_identities(judge, identities);
         } else {
-            ADVISE(judge,
-                   "All members must be at level %d, and one of them must be the home: redoubt "
-                   "region move-home %s",
-                   LEVEL_OF_IDENTITY_GROUP, group->primary);
+            ADVISE(judge, UPGRADE, "All members must be at level %d.", LEVEL_OF_IDENTITY_GROUP);
+            RUN(judge, HERE, "One of them must be the home", "region move-home %s", group->primary);
         }
         return;
     }
@@ -109,7 +129,9 @@ void judge_identities(struct judge *judge) {
                count_text(many, own->lost_changes, "change", "changes"),
                own->lost_withdrawals > 0 ? " A withdrawn right may work again." : "");
         judge->draft.is_urgent = own->lost_withdrawals > 0;
-        ADVISE(judge, "To list them, run in %s: redoubt region lost-identities",
-               judge->region->region);
+        LOOK(judge, IN(judge->region->region), "To list them", "region lost-identities");
+        ADVISE(judge, DECIDE,
+               "Only you can tell which of them are still needed. Make those changes again.");
+        RUN(judge, HERE, "Then", "region lost-identities --acknowledge");
     }
 }

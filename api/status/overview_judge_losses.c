@@ -16,11 +16,9 @@ static size_t count_sites(const struct overview *overview) {
 
 static void advise_protection(struct judge *judge) {
     if (count_sites(judge->overview) < 2) {
-        ADVISE(judge, "Add a region with `redoubt invite REGION=HOST`, and then run: ");
-    } else {
-        ADVISE(judge, "Run in %s: ", judge->region->region);
+        judge_advise_invitation(judge, "Provide a machine for a second region.", NULL);
     }
-    ADVISE(judge, "redoubt protect");
+    RUN(judge, IN(judge->region->region), "", "protect");
 }
 
 static bool has_working_backups(const struct overview_region *region) {
@@ -71,15 +69,15 @@ static bool has_complete_member(const struct group_summary *group) {
  * it is at risk only because one of its members does not work. */
 static void advise_group(struct judge *judge, const struct group_summary *group) {
     if (group->is_automatic) {
-        ADVISE(judge, "To see which member is missing: redoubt failover-group show %s",
-               group->name);
-    } else if (judge->overview->n_regions < 3) {
-        ADVISE(judge,
-               "Add a third region or a witness with `redoubt invite`, and then run: redoubt "
-               "protect");
-    } else {
-        ADVISE(judge, "For an automatic failover, run: redoubt protect");
+        LOOK(judge, IN(group->primary), "To see which member is missing", "failover-group show %s",
+             group->name);
+        ADVISE(judge, CURE_OTHERS, "The problems say how to bring it back.");
+        return;
     }
+    if (judge->overview->n_regions < 3) {
+        judge_advise_invitation(judge, "Provide a machine for a third region or a witness.", NULL);
+    }
+    RUN(judge, IN(group->primary), "For an automatic failover", "protect");
 }
 
 static void judge_group(struct judge *judge, const struct group_summary *group) {
@@ -90,13 +88,23 @@ static void judge_group(struct judge *judge, const struct group_summary *group) 
         REPORT(judge, PROBLEM_LOSS_OF_GROUP,
                "No other region is known to have all secrets of the failover group %s.",
                group->name);
-        ADVISE(judge, "To see what is missing: redoubt failover-group show %s", group->name);
+        LOOK(judge, HERE, "To see what is missing", "failover-group show %s", group->name);
+        ADVISE(judge, CURE_OTHERS, "The problems say how to repair that.");
     } else if (is_primary ? !group->can_fail_over : needs_majority && group->spare == 0) {
         REPORT(judge, PROBLEM_LOSS_OF_WRITES,
                "The failover group %s would take no writes until somebody intervenes%s.",
                group->name, needs_majority ? "" : ", and could lose the latest ones");
         advise_group(judge, group);
     }
+}
+
+static bool has_automatic_group(const struct overview_region *region) {
+    for (size_t i = 0; i < region->n_groups; i++) {
+        if (region->groups[i].is_automatic) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void judge_home(struct judge *judge) {
@@ -108,7 +116,9 @@ static void judge_home(struct judge *judge) {
                        : !checks->copies_identities)) {
         REPORT(judge, PROBLEM_LOSS_OF_HOME,
                "Users, keys and policies could not be changed until somebody moves their home.");
-        if (group != NULL) {
+        if (group != NULL && has_automatic_group(judge->region)) {
+            judge_advise_automatic_identities(judge, group);
+        } else if (group != NULL) {
             advise_group(judge, group);
         } else {
             advise_protection(judge);
@@ -119,10 +129,11 @@ static void judge_home(struct judge *judge) {
 static void judge_backups(struct judge *judge) {
     if (!judge->region->checks.has_backup_target) {
         REPORT(judge, PROBLEM_LOSS_WITHOUT_BACKUP, "There would be no backup to restore.");
-        ADVISE(judge, "Name a place outside the site: redoubt config set backup.target=PLACE");
+        RUN(judge, HERE, "Name a place outside the site", "config set backup.target=PLACE");
     } else if (!has_working_backups(judge->region)) {
         REPORT(judge, PROBLEM_LOSS_WITHOUT_BACKUP, "No backup is known to have the latest writes.");
-        ADVISE(judge, "To see why: redoubt backup status");
+        LOOK(judge, HERE, "To see why", "backup status");
+        ADVISE(judge, CURE_OTHERS, "The problems say how to repair that.");
     }
 }
 
@@ -139,10 +150,11 @@ static void judge_audit_copies(struct judge *judge) {
     }
     if (lacks_copy) {
         REPORT(judge, PROBLEM_LOSS_OF_AUDIT, "The audit trail would be lost.");
-        ADVISE(judge, "Send it to another site: redoubt config set audit.syslog=tcp:HOST:514");
+        RUN(judge, HERE, "Send it to another site", "config set audit.syslog=tcp:HOST:514");
     } else if (is_failing || is_unknown) {
         REPORT(judge, PROBLEM_LOSS_OF_AUDIT, "A part of the audit trail could be lost, because %s.",
                is_failing ? "a sink fails" : "a node has not reported its sinks");
+        ADVISE(judge, CURE_OTHERS, "The problems say how to repair that.");
     }
 }
 
@@ -153,6 +165,7 @@ void judge_losses(struct judge *judge) {
     if (!region->answers || (!region->is_witness && !is_counted)) {
         REPORT(judge, PROBLEM_LOSS_UNKNOWN, "The cost is unknown, because the region %s.",
                region->answers ? "was not checked completely" : "does not answer");
+        ADVISE(judge, CURE_OTHERS, "The problems say why.");
         return;
     }
     if (!region->is_witness) {

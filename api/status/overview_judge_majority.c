@@ -86,7 +86,8 @@ void judge_report_no_majority(struct judge *judge, const struct group_summary *g
                "The failover group %s acknowledges no writes until a second member has its first "
                "copy.",
                group->name);
-        ADVISE(judge, "To follow progress: redoubt failover-group show %s", group->name);
+        ADVISE(judge, WAIT, "Wait for the copy.");
+        LOOK(judge, HERE, "To follow progress", "failover-group show %s", group->name);
         return;
     }
     REPORT(judge, PROBLEM_GROUP_NO_MAJORITY,
@@ -94,24 +95,31 @@ void judge_report_no_majority(struct judge *judge, const struct group_summary *g
            " members, and its primary %s has %" PRIu64 ".",
            group->name, group_votes_needed(&votes), votes.voters, own, votes.acknowledging);
     explain_absent(judge, group);
-    ADVISE(judge, "Bring the missing members back. ");
-    if (votes.voters > 2) {
-        ADVISE(judge, "They may have chosen another primary, so check that they are down and not "
-                      "just cut off. ");
-    }
-    ADVISE(judge,
-           "To go on without a majority, run in %s: redoubt failover-group update %s --acks 1", own,
-           group->name);
+    judge_ask(judge, CURE_IS_BRIEF, "", "Will a majority of the members be back soon?");
+    ADVISE_AT(judge, EVERYWHERE_BUT(own), START, "Bring the missing members back.%s",
+              votes.voters > 2 ? " They may have chosen another primary, so check that they are "
+                                 "down and not just cut off."
+                               : "");
+    OTHERWISE(judge);
+    RUN(judge, IN(own), "To go on without a majority", "failover-group update %s --acks 1",
+        group->name);
 }
 
-void judge_advise_failover(struct judge *judge, const struct group_summary *group) {
+void judge_advise_failover(struct judge *judge, const struct group_summary *group,
+                           const char *condition) {
     const char *own = judge->region->region;
 
+    OTHERWISE(judge);
     if (!group_summary_needs_majority(group) || group->has_majority) {
         if (group->can_fail_over && group_summary_is(group, GROUP_IS_FOLLOWER)) {
             EXPLAIN(judge, " A majority of the members answers, and fails over by itself.");
         }
-        ADVISE(judge, ": redoubt failover --to %s --group %s", own, group->name);
+        if (group_summary_needs_majority(group)) {
+            RUN(judge, HERE, condition, "failover --to %s --group %s", own, group->name);
+        } else {
+            RUN(judge, HERE, SAYING("%s, accept that the latest writes may be missing", condition),
+                "failover --to %s --group %s --accept-data-loss", own, group->name);
+        }
         return;
     }
     const struct group_votes votes = count_votes(judge->overview, group);
@@ -123,10 +131,9 @@ void judge_advise_failover(struct judge *judge, const struct group_summary *grou
                 ? " A region counts a few seconds after a restart. After a restore, or with "
                   "--no-trust-restarts, all members must answer it first."
                 : "");
-    ADVISE(judge,
-           ", go on without a majority: redoubt failover --to %s --group %s --accept-data-loss, "
-           "and then: redoubt failover-group update %s --acks 1",
-           own, group->name, group->name);
+    RUN(judge, HERE, SAYING("%s, go on without a majority", condition),
+        "failover --to %s --group %s --accept-data-loss", own, group->name);
+    RUN(judge, HERE, "Then", "failover-group update %s --acks 1", group->name);
 }
 
 void judge_explain_unstored(struct judge *judge, const struct group_summary *group) {
@@ -153,19 +160,18 @@ void judge_recovering(struct judge *judge, const struct group_summary *group,
         EXPLAIN(judge, " No automatic failover is possible now.");
     }
     if (member->awaits_answers) {
-        ADVISE(judge, "It counts again when every other member has answered it. Check its "
-                      "connections. Remove a member that is lost for good with `redoubt "
-                      "failover-group update`.");
+        ADVISE_AT(judge, EVERYWHERE_BUT(member->region), START,
+                  "It counts again when every other member has answered it. Check those members, "
+                  "and the connections to them.");
     } else if (member->failed > 0) {
-        ADVISE(judge,
-               "It counts again only when it can store every secret. Remove the causes, or delete "
-               "those secrets. To see them: redoubt replication status --region %s",
-               member->region);
+        ADVISE_AT(
+            judge, IN(member->region), REMOVE_CAUSE,
+            "It counts again only when it can store every secret. Remove the causes, or delete "
+            "those secrets.");
+        LOOK(judge, HERE, "To see them", "replication status --region %s", member->region);
     } else {
-        ADVISE(judge,
-               "It counts again when it has caught up. To follow progress: redoubt "
-               "failover-group show %s",
-               group->name);
+        ADVISE(judge, WAIT, "It counts again when it has caught up.");
+        LOOK(judge, HERE, "To follow progress", "failover-group show %s", group->name);
     }
 }
 
@@ -177,8 +183,16 @@ void judge_last_takeover(struct judge *judge, const struct group_summary *group)
                "The failover group %s has failed over by itself from %s to %s in the last 15 "
                "minutes.",
                group->name, group->deposed, group->primary);
-        ADVISE(judge, "The primary stays in %s. To move it back: redoubt switchover --to %s",
-               group->primary, group->deposed);
+        if (!group_summary_lists(group, group->deposed) ||
+            judge_is_out_of_service(judge_find_region(judge->overview, group->deposed))) {
+            ADVISE_WAIT(judge, 15, "The primary stays where it is, and the notice ends by itself.");
+            return;
+        }
+        judge_ask(judge, CURE_IS_WANTED, group->primary,
+                  SAYING("Should %s stay the primary?", group->primary));
+        ADVISE_WAIT(judge, 15, "The primary stays where it is, and the notice ends by itself.");
+        OTHERWISE(judge);
+        RUN(judge, HERE, "To move it back", "switchover --to %s", group->deposed);
     }
 }
 
@@ -188,9 +202,11 @@ void judge_restarts(struct judge *judge, const struct group_summary *group) {
         REPORT(judge, PROBLEM_GROUP_DISTRUSTS_RESTARTS,
                "Writes to the failover group %s stop if one region restarts while another is away.",
                group->name);
-        ADVISE(judge,
-               "To change that: redoubt failover-group update %s --trust-restarts. To keep the "
-               "stricter rule, use --no-trust-restarts.",
-               group->name);
+        judge_ask(judge, CURE_IS_WANTED, "", "Should writes go on after such a restart?");
+        RUN(judge, HERE, "To change that", "failover-group update %s --trust-restarts",
+            group->name);
+        OTHERWISE(judge);
+        RUN(judge, HERE, "To keep the stricter rule",
+            "failover-group update %s --no-trust-restarts", group->name);
     }
 }

@@ -60,15 +60,15 @@ static bool has_stale_identities(const struct overview_checks *checks) {
            (checks->identity_age_ms < 0 || checks->identity_age_ms > IDENTITIES_STALE_MS);
 }
 
-/* Returns the region from which `region` copies its identities (the home) if the home is out of
- * service, and NULL otherwise. Status reports do not name the home, so it is inferred: it is the
- * only peer that does not copy identities itself. */
-static const struct overview_region *find_failed_home(const struct overview *overview,
-                                                      const struct overview_region *region) {
+/* Status reports do not name the home, so it is inferred: it is the only peer that does not copy
+ * identities itself. */
+const struct overview_region *judge_find_failed_home(const struct overview *overview,
+                                                     const struct overview_region *region) {
     const struct overview_region *home = NULL;
     size_t n_candidates = 0;
 
-    for (size_t i = 0; i < region->checks.n_peers; i++) {
+    for (size_t i = 0;
+         region != NULL && region->checks.copies_identities && i < region->checks.n_peers; i++) {
         const struct overview_region *peer =
             judge_find_region(overview, region->checks.peers[i].region);
         if (!region->checks.peers[i].is_cloud &&
@@ -90,6 +90,10 @@ static void explain_waiting(struct judge *judge, const char *from,
     }
 }
 
+void judge_explain_waiting_changes(struct judge *judge, const char *from, const char *to) {
+    explain_waiting(judge, from, find_broken_link(judge_find_region(judge->overview, from), to));
+}
+
 static bool has_key_failure(const struct overview_checks *checks, const char *region) {
     for (size_t i = 0; i < checks->n_key_failures; i++) {
         if (strcmp(checks->key_failures[i].region, region) == 0) {
@@ -104,9 +108,9 @@ void judge_explain_effects(struct judge *judge) {
 
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct overview_region *peer = &overview->regions[i];
-        explain_waiting(judge, peer->region, find_broken_link(peer, judge->region->region));
+        judge_explain_waiting_changes(judge, peer->region, judge->region->region);
         if (has_stale_identities(&peer->checks) &&
-            find_failed_home(overview, peer) == judge->region) {
+            judge_find_failed_home(overview, peer) == judge->region) {
             EXPLAIN(judge, " %s cannot update its users, keys and policies from this home region.",
                     peer->region);
         }
@@ -130,7 +134,8 @@ static void judge_cloud(struct judge *judge, const struct replication_region *to
                "%s in AWS Secrets Manager (%s) cannot be read, so replicas are missing, out of "
                "date or unchecked.",
                count_text(many, to->unreadable, "secret", "secrets"), peer->region);
-        ADVISE(judge, "To see the names and AWS's reasons: redoubt region status");
+        LOOK(judge, HERE, "To see the names and AWS's reasons", "region status");
+        ADVISE(judge, REMOVE_CAUSE, "Remove the causes in AWS.");
     }
     if (peer->cloud_seen_ms == 0) {
         REPORT(judge, PROBLEM_CLOUD_STALE, "AWS Secrets Manager (%s) has not been read yet.",
@@ -142,7 +147,8 @@ static void judge_cloud(struct judge *judge, const struct replication_region *to
     } else {
         return;
     }
-    ADVISE(judge, "To see the last error: redoubt region status");
+    LOOK(judge, HERE, "To see the last error", "region status");
+    ADVISE(judge, REMOVE_CAUSE, "Check the credentials, and the daily budget of calls.");
 }
 
 static void judge_duplicates(struct judge *judge, const struct overview_peer *peer) {
@@ -154,32 +160,42 @@ static void judge_duplicates(struct judge *judge, const struct overview_peer *pe
         REPORT(judge, PROBLEM_DUPLICATE_PRIMARIES,
                "Two writable primaries: %s promoted in %s and can also be written in %s.", secrets,
                own, peer->region);
-        ADVISE(judge,
-               "Write in one region only, and delete or overwrite the other secret. The log event "
-               "primaries.duplicate names the secrets. If %s had the primary, run in %s: redoubt "
-               "region return %s",
-               peer->region, own, peer->region);
+        judge_ask(
+            judge, CURE_IS_WANTED, peer->region,
+            SAYING("Did %s have the primaries, and should they become replicas?", peer->region));
+        LOOK(judge, IN(peer->region), SAYING("If %s had the primaries", peer->region),
+             "region rejoin");
+        RUN(judge, IN(own), "To replace the listed secrets with replicas",
+            "region return %s --overwrite NAMES", peer->region);
+        OTHERWISE(judge);
+        ADVISE(judge, DECIDE,
+               "Otherwise write in one region only, and delete the other secret. The log event "
+               "primaries.duplicate names the secrets.");
     } else if (peer->duplicates > 0) {
         REPORT(judge, PROBLEM_DUPLICATE_PRIMARIES,
                "Two writable primaries: %s promoted in %s and can still be written in %s, if that "
                "region is running (%s).",
                secrets, own, peer->region, unchecked);
-        ADVISE(judge,
-               "Keep clients away from %s. When it is back, run in that region: redoubt "
-               "region rejoin",
-               peer->region);
+        ADVISE_AT(judge, IN(peer->region), DIVERT_CLIENTS, "Keep clients away from %s.",
+                  peer->region);
+        ADVISE(judge, CURE_OTHERS, "Bring it back.");
+        LOOK(judge, IN(peer->region), "Then", "region rejoin");
     } else if (unchecked[0] != '\0' &&
                !judge_is_out_of_service(judge_find_region(judge->overview, peer->region))) {
         REPORT(judge, PROBLEM_UNCHECKED,
                "%s was not checked for writable duplicates of the secrets promoted in %s: %s.",
                peer->region, own, unchecked);
-        ADVISE(judge, "Run in %s: redoubt region rejoin", peer->region);
+        ADVISE_AT(judge, BETWEEN(own, peer->region), REPAIR_LINK,
+                  "If this lasts, check the connection.");
+        LOOK(judge, IN(peer->region), "To check that region now", "region rejoin");
     }
     if (peer->kept > 0) {
         REPORT(judge, PROBLEM_KEPT_PRIMARIES,
                "%s promoted in %s and also kept in %s. Both regions accept writes.",
                count_text(many, peer->kept, "secret was", "secrets were"), own, peer->region);
-        ADVISE(judge, "No action is needed if the secrets are meant to be independent.");
+        ADVISE(judge, DECIDE,
+               "No action is needed if the secrets are meant to be independent. Otherwise delete "
+               "one of each pair.");
     }
 }
 
@@ -197,23 +213,40 @@ static void judge_replicas(struct judge *judge, const struct replication_region 
                to->region,
                count_text(many, (uint64_t)peer->differences, "replica differs from its primary",
                           "replicas differ from their primaries"));
-        ADVISE(judge, "To list the differences: redoubt region diff %s %s", own, to->region);
+        LOOK(judge, HERE, "To list the differences", "region diff %s %s", own, to->region);
+        judge_ask(judge, CURE_IS_WANTED, own, SAYING("Is the state in %s the right one?", own));
+        RUN(judge, HERE,
+            "Only you can tell which side is right. To overwrite the replicas that are newer",
+            "region rejoin --send-all");
+        RUN(judge, HERE, "To delete the replicas that have no primary",
+            "region diff %s %s --remove-orphans", own, to->region);
+        OTHERWISE(judge);
+        ADVISE_AT(judge, IN(to->region), DECIDE,
+                  "To keep a replica's state instead, promote it with StopReplicationToReplica.");
     }
     if (can_compare && to->is_unconfirmed) {
         REPORT(judge, PROBLEM_REPLICAS_UNCONFIRMED,
                "The replicas in %s are still being verified after a restart or a restore.",
                to->region);
-    } else if (!can_compare || peer == NULL || peer->is_cloud || peer->differences >= 0) {
+        ADVISE(judge, WAIT, "The verification ends by itself.");
+        LOOK(judge, HERE, "If it lasts, look for differences or an error", "region diff %s %s", own,
+             to->region);
         return;
-    } else if (judge->region->checks.compares) {
+    }
+    if (!can_compare || peer == NULL || peer->is_cloud || peer->differences >= 0) {
+        return;
+    }
+    if (judge->region->checks.compares) {
         REPORT(judge, PROBLEM_UNCHECKED,
                "The leader has not finished comparing the replicas in %s.", to->region);
+        ADVISE(judge, WAIT, "Try again.");
     } else {
         REPORT(judge, PROBLEM_NO_COMPARISONS,
                "The replicas in %s are not compared, because [peer] compare_interval is 0.",
                to->region);
+        ADVISE(judge, EDIT_SETTINGS, "Remove that setting, and restart the nodes one by one.");
     }
-    ADVISE(judge, "To compare them now: redoubt region diff %s %s", own, to->region);
+    LOOK(judge, HERE, "To compare them now", "region diff %s %s", own, to->region);
 }
 
 static void judge_peer(struct judge *judge, const struct replication_region *to) {
@@ -230,8 +263,28 @@ static void judge_peer(struct judge *judge, const struct replication_region *to)
         judge_duplicates(judge, peer);
         if (judge_find_region(judge->overview, to->region) == NULL) {
             REPORT(judge, PROBLEM_NOT_ASKED, "The peer %s is not part of this report.", to->region);
-            ADVISE(judge, "Run in %s: redoubt status", to->region);
+            LOOK(judge, IN(to->region), "", "status");
+            ADVISE(judge, DECIDE,
+                   "To include it in this report, make it a peer of %s with `redoubt region add`.",
+                   judge->overview->region);
         }
+    }
+}
+
+/* A peer that is not part of the report may have been removed in the other regions. */
+static void advise_reconnection(struct judge *judge, const char *peer) {
+    const char *own = judge->region->region;
+    const bool is_unknown = judge_find_region(judge->overview, peer) == NULL;
+
+    if (is_unknown) {
+        judge_ask(judge, CURE_WILL_RETURN, peer, SAYING("Will %s come back?", peer));
+    }
+    ADVISE_AT(judge, BETWEEN(own, peer), REPAIR_LINK,
+              "Repair the connection. Waiting changes are then sent automatically.");
+    if (is_unknown) {
+        OTHERWISE(judge);
+        RUN(judge, IN(own), SAYING("If %s is lost for good", peer), "region remove %s --force",
+            peer);
     }
 }
 
@@ -247,7 +300,12 @@ static void judge_outage(struct judge *judge, const struct replication_region *t
                    : "Replication to %s fails because %s cannot send (%.300s).",
                to->region, own, to->error);
         explain_waiting(judge, own, to);
-        ADVISE(judge, "Remove the cause. Waiting changes are then sent automatically.");
+        ADVISE(judge, REMOVE_CAUSE,
+               "Remove the cause.%s Waiting changes are then sent automatically.",
+               strcmp(to->outage, "refused") == 0
+                   ? SAYING(" If %s does not know this region, run `redoubt region add` there.",
+                            to->region)
+                   : "");
         return;
     }
     /* Avoid reporting an outage twice. A peer is reported separately if it is out of service, or
@@ -266,7 +324,7 @@ static void judge_outage(struct judge *judge, const struct replication_region *t
            own, to->region, to->error);
     explain_waiting(judge, own, to);
     explain_waiting(judge, to->region, back);
-    ADVISE(judge, "Repair the connection. Waiting changes are then sent automatically.");
+    advise_reconnection(judge, to->region);
 }
 
 static const struct overview_probe *find_failing_probe(const struct overview_region *from,
@@ -293,31 +351,38 @@ static void judge_probes(struct judge *judge, const struct replication_region *t
            is_mutual ? "%s and %s cannot reach each other (%s)." : "%s cannot reach %s (%s).", own,
            to->region, probe->error);
     explain_waiting(judge, own, to);
-    ADVISE(judge, "Repair the connection. Waiting changes are then sent automatically.");
+    advise_reconnection(judge, to->region);
 }
 
 static void judge_link(struct judge *judge, const struct replication_region *to) {
     char many[COUNT_TEXT];
 
     if (!to->is_peer) {
-        if (to->waiting + to->failed > 0) {
+        if (replication_region_stranded(to) > 0) {
             REPORT(judge, PROBLEM_REPLICATION_WITHOUT_PEER,
                    "%s set to replicate to %s, which is not a peer.",
-                   count_text(many, to->waiting + to->failed, "secret is", "secrets are"),
+                   count_text(many, replication_region_stranded(to), "secret is", "secrets are"),
                    to->region);
-            ADVISE(judge, "To list the secrets: redoubt replication status");
+            LOOK(judge, HERE, "To list the secrets", "replication status");
+            judge_ask(judge, CURE_WILL_RETURN, to->region,
+                      SAYING("Will %s be a peer again?", to->region));
+            ADVISE(judge, REMOVE_CAUSE, "Add the region with `redoubt region add`.");
+            OTHERWISE(judge);
+            ADVISE(judge, REMOVE_CAUSE,
+                   "If it is gone for good, call RemoveRegionsFromReplication for those secrets.");
+            RUN(judge, HERE, "Then", "region remove %s --force", to->region);
         }
         return;
     }
     if (to->is_paused) {
         REPORT(judge, PROBLEM_REPLICATION_PAUSED, "Replication to %s is paused.", to->region);
-        ADVISE(judge, "To resume it: redoubt region resume %s", to->region);
+        RUN(judge, HERE, "To resume it", "region resume %s", to->region);
     } else if (to->outage[0] != '\0') {
         judge_outage(judge, to);
     } else if (to->lag_ms > LAG_MAX_MS) {
         REPORT(judge, PROBLEM_REPLICATION_LAG, "Replication to %s is %" PRId64 " s behind.",
                to->region, to->lag_ms / 1000);
-        ADVISE(judge, "To list the secrets: redoubt replication status --region %s", to->region);
+        judge_advise_lag(judge, to->region);
     }
     if (!to->is_paused && to->outage[0] == '\0') {
         judge_probes(judge, to);
@@ -326,7 +391,8 @@ static void judge_link(struct judge *judge, const struct replication_region *to)
         REPORT(judge, PROBLEM_REPLICATION_FAILED, "%s in %s.",
                count_text(many, to->failed, "replica has failed", "replicas have failed"),
                to->region);
-        ADVISE(judge, "To see the reasons: redoubt replication status");
+        LOOK(judge, HERE, "To see the reasons", "replication status");
+        ADVISE(judge, REMOVE_CAUSE, "Each reason says how to go on.");
     }
     judge_peer(judge, to);
 }
@@ -342,21 +408,29 @@ static void judge_key_failure(struct judge *judge, const struct overview_key_fai
            "The exchange of multi-Region KMS keys with %s has been failing for %" PRId64
            " s. Rotations and new replica keys may be waiting for it.",
            failure->region, failure->failing_ms / 1000);
-    ADVISE(judge,
-           "The event keys.exchange in the leader's log names a key and the reason. Check that %s "
-           "answers, and is a peer that shares its identities with %s. If it is lost for good: "
-           "redoubt region remove %s",
-           failure->region, own, failure->region);
+    judge_ask(judge, CURE_WILL_RETURN, failure->region,
+              SAYING("Will %s come back?", failure->region));
+    ADVISE_AT(judge, BETWEEN(own, failure->region), REPAIR_LINK,
+              "The event keys.exchange in the leader's log names a key and the reason. Check that "
+              "%s answers, and is a peer that shares its identities with %s.",
+              failure->region, own);
+    OTHERWISE(judge);
+    RUN(judge, HERE, "If it is lost for good", "region remove %s --force", failure->region);
 }
 
 void judge_peers(struct judge *judge) {
     const struct overview_checks *checks = &judge->region->checks;
 
-    if (has_stale_identities(checks) && find_failed_home(judge->overview, judge->region) == NULL) {
+    if (has_stale_identities(checks) &&
+        judge_find_failed_home(judge->overview, judge->region) == NULL) {
         REPORT(judge, PROBLEM_IDENTITIES_STALE,
                "The region cannot update its users, keys and policies from their home region.");
-        ADVISE(judge, "The leader's log gives the reason. If the home region is lost, run "
-                      "`redoubt region move-home REGION --force`.");
+        judge_ask(judge, CURE_WILL_RETURN, "", "Will the home region come back?");
+        ADVISE_AT(judge, EVERYWHERE_BUT(judge->region->region), START,
+                  "Start or reconnect the home region. The leader's log gives the reason.");
+        OTHERWISE(judge);
+        RUN(judge, IN(judge->region->region), "If it is lost", "region move-home %s --force",
+            judge->region->region);
     }
     for (size_t i = 0; i < checks->n_key_failures; i++) {
         judge_key_failure(judge, &checks->key_failures[i]);
@@ -364,49 +438,4 @@ void judge_peers(struct judge *judge) {
     for (size_t i = 0; i < judge->region->n_others; i++) {
         judge_link(judge, &judge->region->others[i]);
     }
-}
-
-/* Reports a region that did not return its status. Recommends promoting its replicas only if no
- * other region can reach it either. */
-void judge_silence(struct judge *judge) {
-    const struct overview *overview = judge->overview;
-    const struct overview_region *region = judge->region;
-    size_t n_answering = 0;
-
-    if (region->is_running) {
-        REPORT(judge, PROBLEM_UNCHECKED, "The region is running, but was not checked: %s.",
-               region->why);
-        ADVISE(judge, "Run `redoubt status` or `redoubt node list` in %s.", region->region);
-        return;
-    }
-    REPORT(judge, region->reached_by[0] != '\0' ? PROBLEM_PEER_UNREACHABLE : PROBLEM_REGION_DOWN,
-           "The region does not answer (%s).", region->why);
-    if (region->reached_by[0] != '\0') {
-        EXPLAIN(judge, " It is not lost: %s reaches it.", region->reached_by);
-        explain_waiting(
-            judge, overview->region,
-            find_broken_link(judge_find_region(overview, overview->region), region->region));
-        ADVISE(judge, "Repair the connection between %s and %s. Do not promote any replicas.",
-               overview->region, region->region);
-        return;
-    }
-    judge_explain_effects(judge);
-    for (size_t i = 0; i < overview->n_regions; i++) {
-        n_answering += overview->regions[i].answers ? 1 : 0;
-    }
-    if (overview->n_regions > 2 && n_answering == 1) {
-        ADVISE(judge,
-               "No peer answers, so %s itself may be cut off. Check the status from another region "
-               "first. ",
-               overview->region);
-    }
-    const char *heir = judge_find_group_heir(judge);
-    const bool only_follows = heir == NULL && judge_count_followed_groups(judge) > 0;
-    ADVISE(judge, "Check the nodes of %s. If the region is lost%s: ", region->region,
-           only_follows ? ", and had secrets outside failover groups" : "");
-    if (heir != NULL) {
-        ADVISE(judge,
-               "redoubt failover --to %s, and for its secrets outside failover groups: ", heir);
-    }
-    ADVISE(judge, "redoubt region promote %s", region->region);
 }

@@ -72,28 +72,31 @@ void judge_settings(struct judge *judge, const struct settings_report *own) {
     if (own->refused[0] != '\0') {
         REPORT(judge, PROBLEM_SETTING_REFUSED,
                "The node cannot apply the new value of %s, and uses the former one.", own->refused);
-        ADVISE(judge, "Correct the value, or what it names. The log event server.setting_refused "
-                      "gives the reason.");
+        ADVISE(judge, REMOVE_CAUSE,
+               "Correct the value, or what it names. The log event server.setting_refused gives "
+               "the reason.");
         return;
     }
     list_differences(judge, own, names);
     if (own->overridden[0] != '\0') {
         REPORT(judge, PROBLEM_SETTINGS_OVERRIDDEN,
                "The node's file overrides the stored value of %s.", own->overridden);
-        ADVISE(judge,
-               "To use the stored value, remove the line and reload. To see the sources, run "
-               "on that node: redoubt config show");
+        LOOK(judge, ON_NODE, "To see the sources", "config show");
+        ADVISE(judge, EDIT_SETTINGS, "To use the stored value, remove the line.");
+        ADVISE(judge, RELOAD, "Reload the server.");
     } else if (names[0] != '\0') {
         REPORT(judge, PROBLEM_SETTINGS_DIFFER, "The node differs from others of its region in %s.",
                names);
-        ADVISE(judge, "Move the value from the nodes' files to `redoubt config set`. To compare "
-                      "them, run on each node: redoubt config show");
+        LOOK(judge, ON_NODE, "To see its values", "config show");
+        ADVISE(judge, EDIT_SETTINGS,
+               "Move the value from the nodes' files to `redoubt config set`.");
+        ADVISE(judge, RELOAD, "Reload each server whose file you have changed.");
     }
     list_missing_hosts(judge, own, hosts);
     if (hosts[0] != '\0') {
         REPORT(judge, PROBLEM_NAMES_DIFFER,
                "The certificate of the node's API lacks a name that the other nodes have: %s.",
                hosts);
-        ADVISE(judge, "To give all nodes the name: redoubt config set api.tls_names=NAME");
+        RUN(judge, HERE, "To give all nodes the name", "config set api.tls_names=NAME");
     }
 }

@@ -14,10 +14,11 @@ void judge_witness_silence(struct judge *judge) {
     REPORT(judge, PROBLEM_WITNESS_DOWN,
            "The witness does not answer (%s). Its groups may not survive the loss of a site.",
            region->why);
-    ADVISE(judge,
-           "Check its machine, and the connections to it. If it is lost: redoubt invite --witness "
-           "%s=HOST",
-           region->region);
+    judge_ask(judge, CURE_WILL_RETURN, region->region,
+              SAYING("Will %s come back?", region->region));
+    ADVISE(judge, START, "Check its machine, and the connections to it.");
+    OTHERWISE(judge);
+    judge_advise_invitation(judge, "If it is lost, provide another machine.", region->region);
 }
 
 /* A failover needs the link between the witness and the remaining site, which carries no changes
@@ -40,16 +41,15 @@ void judge_witness_links(struct judge *judge) {
                is_outbound ? witness->region : site->region,
                is_outbound ? site->region : witness->region,
                probe->is_refused ? "it is not accepted as a peer" : probe->error);
-        ADVISE(judge,
-               probe->is_refused
-                   ? "Add the missing peer with `redoubt region add`. Until then, %s "
-                     "cannot take over with the witness's vote."
-                   : "Repair the connection. Until then, %s cannot take over with the "
-                     "witness's vote.",
-               site->region);
+        judge_add_act(judge, probe->is_refused ? ACT_REMOVE_CAUSE : ACT_REPAIR_LINK,
+                      BETWEEN(witness->region, site->region),
+                      "%s Until then, %s cannot take over with the witness's vote.",
+                      probe->is_refused ? "Add the missing peer with `redoubt region add`."
+                                        : "Repair the connection.",
+                      site->region);
     }
     if (strcmp(overview->region, witness->region) == 0) {
         REPORT(judge, PROBLEM_UNCHECKED, "A witness may not read the state of the other regions.");
-        ADVISE(judge, "Run `redoubt status` in a full member.");
+        ADVISE(judge, DECIDE, "Run `redoubt status` in a full member.");
     }
 }

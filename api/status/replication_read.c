@@ -215,6 +215,7 @@ static enum errc fill_region(struct look *look) {
         return code;
     }
     region->is_peer = peer_client_knows(service->peers, region->region);
+    region->is_removed = peer != NULL && peer->removed;
     region->is_paused = peer != NULL && peer->paused;
     region->is_unconfirmed = !is_confirmed;
     redoubt__peer__free_unpacked(peer, NULL);

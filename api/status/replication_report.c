@@ -8,6 +8,7 @@ static const char *status_word(unsigned value) {
 static const struct json_member region_members[] = {
     {"region", MEMBER_TEXT, NEEDED(region)},
     {"peer", MEMBER_BOOL, AT(is_peer)},
+    {"removed", MEMBER_FLAG, AT(is_removed)},
     {"paused", MEMBER_BOOL, AT(is_paused)},
     {"waiting", MEMBER_COUNT, AT(waiting)},
     {"failed", MEMBER_COUNT, AT(failed)},

@@ -19,6 +19,7 @@ enum {
 struct replication_region {
     char region[LIMIT_REGION_NAME + 1];
     bool is_peer;
+    bool is_removed; /* `region remove` has ended its time as a peer */
     bool is_paused;
     /* One of the two regions may have been restored to an earlier state, so the replicas are being
      * verified. No link is InSync meanwhile. */
@@ -84,6 +85,12 @@ struct replication_report {
     bool has_more;              /* some links or copies did not fit */
     struct backup_brief backup; /* this region's backups */
 };
+
+/* Counts the changes for a region that is no peer, and that need an operator. The removals of
+ * replicas wait in case that a removed region is added again, which is no problem. */
+static inline uint64_t replication_region_stranded(const struct replication_region *region) {
+    return region->is_peer ? 0 : region->failed + (region->is_removed ? 0 : region->waiting);
+}
 
 extern const struct json_struct replication_region_json;
 extern const struct json_struct replication_json; /* struct replication_report */

@@ -89,10 +89,11 @@ static enum errc check_movable(struct range range, struct err *err) {
 
     for (size_t i = 1; i < range.n; i++) {
         if (range.items[i].region[0] == '\0') {
-            return err_set(err, ERR_INVALID_REQUEST,
-                           "the secret %s cannot move, because its name begins the prefix %s of a "
-                           "group. Run `redoubt protect` in %s, which has that secret",
-                           first->name, range.items[i].name, first->region);
+            (void)err_set(err, ERR_INVALID_REQUEST,
+                          "the secret %s of %s cannot move, because its name begins the prefix %s "
+                          "of a group.",
+                          first->name, first->region, range.items[i].name);
+            return err_advise(err, ADVICE_PROTECT_ELSEWHERE, first->region, "protect");
         }
     }
     return OK;

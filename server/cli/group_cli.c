@@ -523,8 +523,12 @@ static enum errc change_group(struct cli *cli, const char *operation, json_t **r
         report_name_readers(cli, *ret);
     }
     if (obstacles > 0 && !arg_on(cli, "dry-run")) {
-        return err_set(err, ERR_INVALID_REQUEST, "nothing was changed, because of %s",
+        const char *low = member_text(*ret, "low_region");
+
+        code = err_set(err, ERR_INVALID_REQUEST, "nothing was changed, because of %s",
                        count_text(many, obstacles, "obstacle", "obstacles"));
+        return low[0] != '\0' ? err_advise(err, ADVICE_LEVEL_TOO_LOW, low, "node raise-level")
+                              : code;
     }
     cli->status = obstacles > 0 ? EXIT_FINDINGS : cli->status;
     if (arg_on(cli, "dry-run") && !cli->is_json) {

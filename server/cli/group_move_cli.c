@@ -91,7 +91,7 @@ static json_t *refusal_of(const char *group, const struct err *err) {
 
     member_set(answer, "is_moved", json_false());
     member_set(answer, "can_move", json_false());
-    print(stderr, "redoubt: %s\n", err->message);
+    cli_print_error(err);
     return answer;
 }
 
@@ -146,10 +146,10 @@ static enum errc call_move_home(struct cli *cli, json_t **ret, struct err *err) 
     }
     const enum errc code = ask_home(cli, "dry-run force", ret, err);
     if (code == OK && member_bool(*ret, "may_lose_changes")) {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "The home of the identities was not moved. %s To move it anyway, add "
-                       "--accept-data-loss.",
-                       member_text(*ret, "missing"));
+        (void)err_set(err, ERR_INVALID_REQUEST, "The home of the identities was not moved. %s",
+                      member_text(*ret, "missing"));
+        return err_advise(err, ADVICE_MAY_LOSE_CHANGES, cli->server.region,
+                          "failover --to %s --accept-data-loss", arg_text(cli, "to"));
     }
     return code == OK ? ask_home(cli, "", ret, err) : code;
 }

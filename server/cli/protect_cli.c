@@ -131,7 +131,7 @@ static enum errc check_members(struct cli *cli, const struct protection *self, s
 }
 
 /* Nothing that the account's groups promise today may get weaker. */
-static enum errc take_in_groups(struct protection *self, struct err *err) {
+static enum errc take_in_groups(const struct cli *cli, struct protection *self, struct err *err) {
     const json_t *kept = member_get(own_group(self), "kept_names"), *former;
     const char *name;
     json_t *group;
@@ -152,12 +152,13 @@ static enum errc take_in_groups(struct protection *self, struct err *err) {
         }
         json_array_foreach(member_get(group, "kept_names"), i, former) {
             if (!texts_have(kept, json_string_value(former))) {
-                return err_set(err, ERR_INVALID_REQUEST,
-                               "the group %s would replace the group %s, but only %s answers "
-                               "clients of the former region %s. If none is left, first run "
-                               "`redoubt failover-group update %s --drop-name %s`",
-                               self->name, name, name, json_string_value(former), name,
-                               json_string_value(former));
+                (void)err_set(err, ERR_INVALID_REQUEST,
+                              "the group %s would replace the group %s, but only %s answers "
+                              "clients of the former region %s.",
+                              self->name, name, name, json_string_value(former));
+                return err_advise(err, ADVICE_NAME_KEPT, cli->server.region,
+                                  "failover-group update %s --drop-name %s", name,
+                                  json_string_value(former));
             }
         }
     }
@@ -251,7 +252,7 @@ static enum errc survey(struct cli *cli, struct protection *self, struct err *er
     choose_name(self);
     code = code == OK ? choose_members(cli, self, err) : code;
     code = code == OK ? check_members(cli, self, err) : code;
-    code = code == OK ? take_in_groups(self, err) : code;
+    code = code == OK ? take_in_groups(cli, self, err) : code;
     const bool is_automatic = json_array_size(member_get(self->wanted, "regions")) +
                                   json_array_size(member_get(self->wanted, "witnesses")) >
                               2;
@@ -453,11 +454,11 @@ static enum errc run_protect(struct cli *cli, struct err *err) {
     }
     code = carry_out(cli, &self, err);
     if (code == OK && self.awaits_keys) {
-        return err_set(
-            err, ERR_INVALID_REQUEST,
-            "the account is not protected yet. Secrets in %s may need KMS keys that only a "
-            "command in that region can add. Run `redoubt protect` in %s next",
-            self.keyed, self.keyed);
+        (void)err_set(err, ERR_INVALID_REQUEST,
+                      "the account is not protected yet. Secrets in %s may need KMS keys that only "
+                      "a command in that region can add.",
+                      self.keyed);
+        return err_advise(err, ADVICE_PROTECT_ELSEWHERE, self.keyed, "protect");
     }
     if (code == OK && !cli->is_json) {
         print_outcome(&self);

@@ -199,6 +199,24 @@ static void print_groups(const struct overview *overview, FILE *out) {
     end_table(&majorities, n_majorities, out);
 }
 
+/* Each command ends a line, so that it can be copied whole. The first step of an answer names its
+ * condition, and the further steps of that answer are indented. */
+static void print_cure(const struct overview_problem *finding, FILE *out) {
+    const struct cure *cure = &finding->cure;
+
+    if (!cure_has_inner_command(cure)) {
+        print(out, finding->fix[0] != '\0' ? "     %s\n" : "%s", finding->fix);
+        return;
+    }
+    for (const struct cure_step *step = cure->steps; step < cure->steps + cure->n_steps; step++) {
+        const bool continues = step > cure->steps && step->answer[0] != '\0' &&
+                               strcmp(step->answer, step[-1].answer) == 0;
+
+        print(out, "     %s%s%s%s\n", continues ? "  " : "", step->text,
+              step->command[0] != '\0' ? ": " : "", step->command);
+    }
+}
+
 static bool is_same_loss(const struct overview_problem *a, const struct overview_problem *b) {
     return strcmp(a->what, b->what) == 0 && strcmp(a->fix, b->fix) == 0;
 }
@@ -216,9 +234,7 @@ static void print_loss(const struct overview *overview, size_t at, FILE *out) {
         }
     }
     print(out, ": %s\n", loss->what);
-    if (loss->fix[0] != '\0') {
-        print(out, "     %s\n", loss->fix);
-    }
+    print_cure(loss, out);
 }
 
 static void print_losses(const struct overview *overview, FILE *out) {
@@ -251,7 +267,8 @@ static void print_finding(const struct overview *overview, const struct overview
     colour_set(out, mark.colour);
     print(out, "%s %s%s%s:", mark.text, finding->region, name[0] != '\0' ? " " : "", name);
     colour_set(out, COLOUR_NONE);
-    print(out, " %s\n     %s\n", finding->what, finding->fix);
+    print(out, " %s\n", finding->what);
+    print_cure(finding, out);
 }
 
 /* The problems come last, so that they stay visible on a terminal. */
@@ -317,8 +334,8 @@ const struct command status_commands[] = {
      .summary = "Show the state of all regions, and a fix for each problem",
      .description = "The report begins with what the loss of each site would cost. Urgent problems "
                     "are marked with !!, other problems with ! and notices with -. "
-                    "Run a suggested command in the region that has the problem, except for "
-                    "`redoubt region promote`.\n"
+                    "Run a suggested command in the region that has the problem, unless its step "
+                    "names another place.\n"
                     "Exits with 0 if there is no problem, with 3 if there is one, and with 1 if "
                     "the server cannot be queried. Set NO_COLOR to turn colours off.",
      .args = ARGS(OPT_SERVER, OPT_WATCH, OPT_JSON),

@@ -2,6 +2,7 @@
 
 #include "api/listeners/admin_listener.h"
 #include "api/protocol/admin_wire.h"
+#include "api/protocol/cure.h"
 #include "base/print.h"
 #include "base/world.h"
 #include "model/json_guard.h"
@@ -186,7 +187,11 @@ static enum errc describe_refusal(const struct server *server, const struct http
     }
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         if (member_text(response, names[i])[0] != '\0') {
-            return err_set(err, ERR_INVALID_REQUEST, "%s", member_text(response, names[i]));
+            (void)err_set(err, ERR_INVALID_REQUEST, "%s", member_text(response, names[i]));
+            if (err != NULL) {
+                cure_read_advice(response, &err->advice);
+            }
+            return ERR_INVALID_REQUEST;
         }
     }
     if (server->endpoint == NULL) {

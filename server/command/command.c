@@ -1,5 +1,6 @@
 #include "server/command/command.h"
 
+#include "api/protocol/cure.h"
 #include "base/folder.h"
 #include "base/print.h"
 #include "server/command/help.h"
@@ -17,9 +18,31 @@ enum errc cli_usage(struct cli *cli, struct err *err, const char *fmt, ...) {
     va_start(args, fmt);
     (void)vsnprintf(err->message, sizeof(err->message), fmt, args);
     va_end(args);
+    err->advice.kind = ADVICE_NONE;
     cli->status = EXIT_WRONG_USAGE;
     cli->shows_usage = true;
     return err->code = ERR_INVALID_PARAMETER;
+}
+
+static bool wants_json_errors(void) {
+    const char *format = getenv("REDOUBT_ERROR_FORMAT");
+
+    return format != NULL && strcmp(format, "json") == 0;
+}
+
+void cli_print_error(const struct err *err) {
+    AUTO(buf_fini) struct buf line;
+
+    buf_init(&line, LIMIT_HTTP_BODY);
+    buf_append_str(&line, "{\"reason\":");
+    json_text_string(&line, err->message, strlen(err->message));
+    cure_write_advice(&line, &err->advice);
+    (void)fflush(stdout);
+    if (wants_json_errors() && !line.failed) {
+        print(stderr, "%.*s}\n", (int)line.len, (const char *)line.data);
+    } else {
+        print(stderr, "redoubt: %s\n", err->message);
+    }
 }
 
 void data_hand_over(const char *data) {
@@ -102,10 +125,9 @@ int command_execute(const struct command *command, int argc, char **argv) {
         code = run_once(&cli, stdout, &err);
     }
     if (code != OK) {
-        (void)fflush(stdout);
-        print(stderr, "redoubt: %s\n", err.message);
+        cli_print_error(&err);
     }
-    if (code != OK && cli.shows_usage) {
+    if (code != OK && cli.shows_usage && !wants_json_errors()) {
         help_print_usage(stderr, command);
     }
     server_close(&cli.server);

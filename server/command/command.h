@@ -65,6 +65,9 @@ struct command {
     const struct column *columns;
 };
 
+/* Prints a failure to standard error: as JSON if REDOUBT_ERROR_FORMAT asks for that. */
+void cli_print_error(const struct err *err);
+
 /* Reports wrong usage: `return cli_usage(cli, err, "...")`. The message is followed by the
  * command's usage line, and the program exits with 2. */
 enum errc cli_usage(struct cli *cli, struct err *err, const char *fmt, ...) PRINTF_LIKE(3, 4);

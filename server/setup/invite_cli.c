@@ -112,18 +112,19 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
             !member_bool(row, "removed") &&
             !(guest->is_witness && member_bool(row, "witness") &&
               !arg_on(invite->cli, "if-missing"))) {
-            return err_set(err, ERR_RESOURCE_EXISTS,
-                           "region %s already exists: to add nodes, run `redoubt invite` on its "
-                           "first machine. If that machine has never joined, first run `redoubt "
-                           "region remove %s`",
-                           guest->region, guest->region);
+            (void)err_set(err, ERR_RESOURCE_EXISTS,
+                          "region %s already exists: to add nodes, run `redoubt invite` on its "
+                          "first machine.",
+                          guest->region);
+            return err_advise(err, ADVICE_REGION_EXISTS, invite->config->region, "region remove %s",
+                              guest->region);
         }
     }
     json_array_foreach(member_get(invite->status, "members"), i, row) {
         if (member_at(invite, i, &member) && strcmp(member.peer, peer) == 0) {
-            return err_set(err, ERR_RESOURCE_EXISTS,
-                           "%s is a node already. If it is lost, first run `redoubt node remove`",
-                           guest->address.host);
+            (void)err_set(err, ERR_RESOURCE_EXISTS, "%s is a node already.", guest->address.host);
+            return err_advise(err, ADVICE_NODE_EXISTS, invite->config->region, "node remove %s",
+                              member_text(row, "id"));
         }
     }
     return OK;

@@ -86,7 +86,7 @@ needs("mount;procps" run)
 needs(libinih-dev group_copies groups upgrade) # to build release 0.1.0
 needs("zsh;fish;mandoc;man-db" help)
 needs("curl;jq" backup_page helm manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
-needs(mount audit authorities proxies backup_targets databases full_disk monitoring runbooks_machines)
+needs(mount cures_nodes audit authorities proxies backup_targets databases full_disk monitoring runbooks_machines)
 needs("mount;e2fsprogs" backup_target_faults sick_nodes)
 needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
 needs(g++ tools_sdks)

@@ -64,3 +64,11 @@ def sanitizers_are_silent():
     with (mock.patch.object(Process, "stop", stop_and_check), mock.patch("pytest_redoubt.process.OUTPUT_BYTES", 1 << 24),
           mock.patch("pytest_redoubt.process.tempfile", mock.Mock(TemporaryFile=open_log))):
         yield
+
+
+@pytest.fixture
+def fresh_hosts():
+    """Ends the faults that a simulated test has left behind."""
+    import cure_tests
+    yield
+    cure_tests.reset_hosts()

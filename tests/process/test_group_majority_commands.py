@@ -111,8 +111,8 @@ def test_moves_with_a_majority_lose_nothing():
 def test_one_of_two_members_goes_on_as_the_status_says():
     def follow_advice(region, kind):
         def find():
-            return next((row["fix"] for row in json.loads(status(cluster, region, "--json").stdout)["problems"] if row["kind"] == kind), None)
-        done = [run(cluster, region, *words.split()) for words in re.findall(r"redoubt ([^,]+)", eventually(find, every=0.1))]
+            return next((row["cure"] for row in json.loads(status(cluster, region, "--json").stdout)["problems"] if row["kind"] == kind), None)
+        done = [run(cluster, region, *step["command"].split()[1:]) for step in eventually(find, every=0.1)["steps"] if step["answer"] == "no"]
         assert all(one.returncode == 0 for one in done), done
         return "".join(one.stdout for one in done)
 
@@ -120,7 +120,7 @@ def test_one_of_two_members_goes_on_as_the_status_says():
         groups.create(cluster.start(), options=MAJORITY)
         cluster.client(EAST).create_secret(Name="app/db", SecretString="acknowledged")
         cluster.kill(EAST)
-        assert "add --accept-data-loss" in refusal(cluster, WEST, "failover", "--to", WEST, "--group", "apps")
+        assert "--group apps --accept-data-loss" in refusal(cluster, WEST, "failover", "--to", WEST, "--group", "apps")
         assert "Only writes that were never acknowledged may be missing" in follow_advice(WEST, "group_no_primary")
         assert read(cluster, WEST) == "acknowledged"
         write(cluster, WEST, "alone")
@@ -163,7 +163,7 @@ def test_a_candidate_that_reaches_no_majority_ends_the_command():
         failover = ("failover", "--to", WEST, "--group", "apps")
         assert f"has not moved, and takes no writes. {WEST} gets no answer from a majority" in refusal(cluster, WEST, *failover)
         assert majority_row(cluster, WEST)[:2] == ["majority", "no"]
-        assert "add --accept-data-loss" in refusal(cluster, WEST, *failover)
+        assert "--group apps --accept-data-loss" in refusal(cluster, WEST, *failover)
         assert groups.failover(cluster, WEST)["may_lose_changes"]
         assert "Writes need a majority" in run(cluster, WEST, *failover).stdout
 

@@ -111,7 +111,8 @@ def test_a_restarted_primary_waits_for_a_majority(healthy):
     healthy.stop(EAST)
     expect(healthy, (EAST, "region_down"), (WEST, "group_no_primary"), node=WEST)
     advice = status(healthy, WEST).stdout
-    assert f"redoubt failover --to {WEST} --group apps" in advice and f"If the region is lost: redoubt failover --to {WEST}, and" in advice
+    assert f"redoubt failover --to {WEST} --group apps" in advice
+    assert f"If the region is lost, run in {WEST}: redoubt failover --to {WEST} --accept-data-loss" in advice
     healthy.start(EAST).spoil(CUT)
     eventually(lambda: "has restarted, and waits for a majority" in status(healthy, EAST).stdout, every=0.1)
     assert metric(healthy, EAST, "without_primary") == 1

@@ -107,7 +107,7 @@ def test_the_example_of_the_documentation(redoubt):
 def test_an_account_of_its_own(running, redoubt):
     """A tenant begins with the key of its root, and sees nothing of others."""
     for command in (("user", "create", "bob"), ("access-key", "create")):
-        assert f"There is no account {OTHER}. To add it: redoubt account create {OTHER}" in redoubt(*command, "--account", OTHER, status=1)
+        assert f"There is no account {OTHER}. To add it, run in us-east-1: redoubt account create {OTHER}" in redoubt(*command, "--account", OTHER, status=1)
     assert OTHER not in redoubt("account", "list")
     redoubt("account", "create", OTHER, "--name", "tenant")
     assert "already exists" in redoubt("account", "create", OTHER, status=1)

@@ -3,6 +3,7 @@ does not rotate by itself after an administrator's promotion."""
 import contextlib
 import http.client
 import json
+import re
 import subprocess
 import threading
 
@@ -195,7 +196,7 @@ def test_a_dead_region_is_promoted_at_once(regions):
     """The witness probes when it is asked, so that it does not report a region that it heard a moment ago. This test ends the east."""
     create(regions, "orphaned", WEST)
     regions.kill(EAST)
-    assert f"If the region is lost: redoubt region promote {EAST}" in advice_about_the_east(regions)
+    assert re.search(rf"If the region is lost, run in \S+: redoubt region promote {EAST}\b", advice_about_the_east(regions))
     assert not {"reached_by", "unknown_witness"} & set(region_json(regions, WEST, "promote", EAST, "--dry-run"))
     regions.kill(EU)
     assert "itself may be cut off" in advice_about_the_east(regions)

@@ -83,7 +83,7 @@ def test_existing_groups_are_taken_in():
         groups.create(cluster, "ops", "ops/", options=("--acks", "majority", "--reads", "linearizable"))
         groups.command(cluster, EAST, "switchover", "--group", "ops", "--to", EUROPE)
         new_key(cluster)
-        for name, refusal in (("other", "each have a secret named other"), ("app", f"Run `redoubt protect` in {WEST}")):
+        for name, refusal in (("other", "each have a secret named other"), ("app", f"run in {WEST}: redoubt protect")):
             cluster.client(WEST).create_secret(Name=name, SecretString="value")
             assert refusal in protect(cluster, status=1) and names(cluster) == ["apps", "ops"]
             cluster.client(WEST).delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
@@ -105,7 +105,7 @@ def test_secrets_and_keys_of_other_regions_are_taken_in_under_writes():
                    "west/a": (WEST, {"KmsKeyId": keys[WEST]}), "west/b": (WEST, {"AddReplicaRegions": [{"Region": EUROPE}]}), "zone": (EAST, {})}
         arns = {name: cluster.client(region).create_secret(Name=name, SecretString=name, **more)["ARN"] for name, (region, more) in secrets.items()}
         wait_in_sync(cluster.client(WEST), "west/b", [EUROPE])
-        assert f"Run `redoubt protect` in {EUROPE} next" in protect(cluster, node=WEST, status=1)
+        assert f"run in {EUROPE}: redoubt protect" in protect(cluster, node=WEST, status=1)
         assert "--prefix west/ " in protect(cluster, "--dry-run", node=EUROPE, status=3)
 
         writer, written = cluster.client(WEST, retries=5), []

@@ -292,7 +292,7 @@ def test_status_leads_to_the_repair_of_versions_that_joined_under_the_wrong_key(
         groups.wait_settled(cluster, EUROPE)
         assert all(user.reads(secret.name, VersionId=next(iter(secret.values))) for secret in secrets)
 
-        cure = advised(eventually(notice, every=0.5)["fix"], "failover-group")
+        cure = advised(eventually(notice, every=0.5)["cure"]["steps"][-1]["command"], "failover-group")
         assert notice()["region"] == EAST and "3 secrets" in notice()["what"]
         groups.command(cluster, EAST, *advised(groups.run(cluster, EAST, *cure).stderr, "switchover"))
         assert "raise-level" in groups.run(cluster, EAST, *cure).stdout

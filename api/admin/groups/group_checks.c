@@ -472,6 +472,21 @@ const char *group_level_obstacle(struct task *task, const char *region) {
                         region, LEVEL_OF_MAJORITIES);
 }
 
+enum errc group_advise_level(struct task *task, const char *region) {
+    if (region != NULL) {
+        advice_set(&task->err->advice, ADVICE_LEVEL_TOO_LOW, region, "node raise-level");
+    }
+    return task->err->code;
+}
+
+static bool is_below(struct group_checks *checks, const char *region, const struct out *out,
+                     int64_t level) {
+    const bool is_low = out->level.value < level;
+
+    checks->low_region = is_low && checks->low_region == NULL ? region : checks->low_region;
+    return is_low;
+}
+
 static void collect_member(struct task *task, const char *region, const struct out *out) {
     struct group_checks *checks = task->work;
 
@@ -486,7 +501,7 @@ static void collect_member(struct task *task, const char *region, const struct o
         checks->needs_former_keys = out->needs_former_keys.value;
     }
     if ((checks->needs_former_keys || checks->restores_keys) &&
-        out->level.value < LEVEL_OF_FORMER_KEYS) {
+        is_below(checks, region, out, LEVEL_OF_FORMER_KEYS)) {
         collect_failure(
             task, region,
             arena_printf(
@@ -501,7 +516,7 @@ static void collect_member(struct task *task, const char *region, const struct o
         checks->lowest_level = out->level.value > 0 ? out->level.value : LEVEL_OF_GROUPS;
     }
     if ((checks->config->owns_keys || checks->config->is_widened || checks->adopts) &&
-        out->level.value < LEVEL_OF_GROUP_KEYS) {
+        is_below(checks, region, out, LEVEL_OF_GROUP_KEYS)) {
         collect_failure(
             task, region,
             arena_printf(task->arena,
@@ -511,11 +526,12 @@ static void collect_member(struct task *task, const char *region, const struct o
                          region, LEVEL_OF_GROUP_KEYS));
     }
     /* A region of an older release does not see the witnesses, and reports no obstacle itself. */
-    if (checks->config->n_witnesses > 0 && out->level.value < LEVEL_OF_WITNESSES &&
+    if (checks->config->n_witnesses > 0 && is_below(checks, region, out, LEVEL_OF_WITNESSES) &&
         out->count.value == 0) {
         collect_failure(task, region, group_witness_level_obstacle(task, region));
     }
-    if (group_options_are_used(checks->config) && out->level.value < LEVEL_OF_MAJORITIES) {
+    if (group_options_are_used(checks->config) &&
+        is_below(checks, region, out, LEVEL_OF_MAJORITIES)) {
         collect_failure(task, region, group_level_obstacle(task, region));
     }
 }

@@ -32,6 +32,7 @@ struct group_checks {
     size_t n_new_keys;
 
     int64_t lowest_level;        /* the lowest level among the checked members */
+    const char *low_region;      /* a member whose level is an obstacle, or NULL */
     struct shape_list obstacles; /* Each member contributes only its first obstacles. */
     int64_t n_obstacles;
     int64_t n_secrets; /* under the prefix, in the primary */
@@ -49,5 +50,8 @@ MUSTCHECK enum errc group_checks_run(struct task *task, task_fn *then);
 /* Returns the obstacle that a region is below the level of the group's options. The text lives as
  * long as the request. */
 const char *group_level_obstacle(struct task *task, const char *region);
+/* Gives the task's error the advice that such an obstacle has as text, unless `region` is NULL.
+ * Returns the error's code. */
+enum errc group_advise_level(struct task *task, const char *region);
 
 #endif

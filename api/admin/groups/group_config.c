@@ -57,7 +57,8 @@ OP_IN_SUBSET(delete, DELETE_IN)
 
 /* `obstacle_count` also counts the obstacles that are not listed. `is_partial` means that the
  * secrets use more keys or functions than were checked. `turned_off` lists the options that the
- * change turns off although the request does not name them. */
+ * change turns off although the request does not name them. `low_region` is a member whose level
+ * is an obstacle. */
 #define NAMED_OUT(X) OUT_MEMBER(X, STR, group) OUT_MEMBER(X, STR, primary)
 #define CHANGED_OUT(X)                                                                             \
     NAMED_OUT(X)                                                                                   \
@@ -66,6 +67,7 @@ OP_IN_SUBSET(delete, DELETE_IN)
     OUT_MEMBER(X, BOOL, is_partial)                                                                \
     OUT_MEMBER(X, INT, obstacle_count)                                                             \
     OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
+    OUT_MEMBER(X, STR, low_region)                                                                 \
     GROUP_OPTIONS_OUT(X) GROUP_NAMES_OUT(X) OUT_MEMBER(X, STRS, turned_off) GROUP_WITNESSES_OUT(X)
 #define DELETED_OUT(X) NAMED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
 #define OUT(X)         CHANGED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
@@ -267,6 +269,7 @@ static enum errc commit_config(struct task *task) {
         .is_partial = op_bool(checks->is_partial),
         .obstacle_count = op_int(checks->n_obstacles),
         .obstacles = {.present = true, .items = checks->obstacles.items, .n = checks->obstacles.n},
+        .low_region = checks->low_region,
         GROUP_OPTIONS_OF(checks->config),
         GROUP_NAMES_OF(checks->config),
         .turned_off = list_turned_off(task),
@@ -277,8 +280,9 @@ static enum errc commit_config(struct task *task) {
         return OK;
     }
     if (checks->obstacles.n > 0) {
-        return err_set(task->err, ERR_INVALID_REQUEST, "Nothing was changed. %s%s", first->reason,
-                       checks->n_obstacles > 1 ? " A dry run lists the other obstacles." : "");
+        (void)err_set(task->err, ERR_INVALID_REQUEST, "Nothing was changed. %s%s", first->reason,
+                      checks->n_obstacles > 1 ? " A dry run lists the other obstacles." : "");
+        return group_advise_level(task, checks->low_region);
     }
     if (checks->exists) {
         return OK;
@@ -410,6 +414,27 @@ const struct op op_admin_create_failover_group = {
 
 /* --- UpdateFailoverGroup --- */
 
+/* Advises to move the primary to a member that answers and has every secret, if there is one. */
+static enum errc advise_move(struct task *task, enum advice_kind kind, const char *command) {
+    const struct group_survey *survey = task->work;
+
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct member_state *state = &survey->states[i];
+
+        if (state->group != NULL && state->group->has_copy && !state->group->is_leaving &&
+            state->log->failed == 0 &&
+            group_find_member(survey->newest->config, state->region) != NULL &&
+            strcmp(state->region, survey->newest->epoch->region) != 0) {
+            const bool has_name = !config_is_of_identities(survey->newest->config);
+
+            return err_advise(task->err, kind, task->service->region, "%s --to %s%s%s", command,
+                              state->region, has_name ? " --group " : "",
+                              has_name ? survey->name : "");
+        }
+    }
+    return task->err->code;
+}
+
 static enum errc remove_member(struct task *task, Redoubt__GroupConfig *config,
                                const char *region) {
     const struct group_checks *checks = task->work;
@@ -423,16 +448,15 @@ static enum errc remove_member(struct task *task, Redoubt__GroupConfig *config,
                        region, config->name);
     }
     if (strcmp(region, checks->primary) == 0) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "%s is the primary of the group %s. Move the primary first: redoubt "
-                       "switchover --group %s --to REGION",
-                       region, config->name, config->name);
+        (void)err_set(task->err, ERR_INVALID_REQUEST, "%s is the primary of the group %s.", region,
+                      config->name);
+        return advise_move(task, ADVICE_NEEDS_OTHER_PRIMARY, "switchover");
     }
     if (config->n_members == 2) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "A failover group needs at least two regions. Add another region first, or "
-                       "run: redoubt failover-group delete %s",
-                       config->name);
+        (void)err_set(task->err, ERR_INVALID_REQUEST,
+                      "A failover group needs at least two regions. Add another region first.");
+        return err_advise(task->err, ADVICE_LAST_TWO_MEMBERS, task->service->region,
+                          "failover-group delete %s", config->name);
     }
     for (size_t i = 0; i < config->n_members; i++) {
         if (strcmp(config->members[i]->region, region) != 0) {
@@ -471,9 +495,11 @@ static enum errc check_new_options(struct task *task) {
             !has_level(primary, state, member->region)) {
             const char *obstacle = group_level_obstacle(task, member->region);
 
-            return obstacle == NULL ? ERR_NO_MEMORY
-                                    : err_set(task->err, ERR_INVALID_REQUEST,
-                                              "Nothing was changed. %s", obstacle);
+            if (obstacle == NULL) {
+                return ERR_NO_MEMORY;
+            }
+            (void)err_set(task->err, ERR_INVALID_REQUEST, "Nothing was changed. %s", obstacle);
+            return group_advise_level(task, member->region);
         }
         answering += state->group != NULL ? 1 : 0;
         if (!member->is_joining && state->group != NULL && state->log->failed == 0) {
@@ -546,16 +572,18 @@ static enum errc update_surveyed(struct task *task) {
         return survey_again(task);
     }
     if (!group_survey_is_led_by(&checks->survey, checks->primary)) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "Only the primary can change the group %s, and %s does not answer as its "
-                       "primary. Try again later, or run `redoubt failover` first.",
-                       in->group, checks->primary);
+        (void)err_set(task->err, ERR_INVALID_REQUEST,
+                      "Only the primary can change the group %s, and %s does not answer as its "
+                      "primary. Try again later.",
+                      in->group, checks->primary);
+        return advise_move(task, ADVICE_PRIMARY_SILENT, "failover");
     }
     const struct member_state *primary = group_survey_state(&checks->survey, checks->primary);
     const Redoubt__Group *group = primary->group;
     const struct group_names_change names = {.removed = in->remove_region,
                                              .kept = in->keep_name,
                                              .dropped = in->drop_name,
+                                             .primary = primary->region,
                                              .primary_level = (unsigned)primary->level};
 
     checks->id = group->id;
@@ -694,11 +722,11 @@ static enum errc delete_surveyed(struct task *task) {
         return OK;
     }
     if (!is_led && (!in->force.value || group_survey_state(survey, here)->group == NULL)) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "Only the primary can delete the group %s, and %s does not answer as its "
-                       "primary. Run `redoubt failover` first, or let each member leave the group "
-                       "by running this command in it with --force.",
-                       in->group, primary);
+        (void)err_set(task->err, ERR_INVALID_REQUEST,
+                      "Only the primary can delete the group %s, and %s does not answer as its "
+                      "primary. With --force, a member leaves the group by itself.",
+                      in->group, primary);
+        return advise_move(task, ADVICE_PRIMARY_SILENT, "failover");
     }
     const char *failed = is_led && !in->force.value ? find_failed_member(survey) : NULL;
 

@@ -48,7 +48,9 @@ struct move {
     struct group_survey survey;
     bool may_fail_over;
     bool may_force; /* the target takes over without a majority if it finds none by itself */
+    bool has_awaited_link;
     uint64_t until_ms;
+    struct advice advice; /* the cure of the obstacle that refuses the move */
     char *unreachable[LIMIT_GROUP_MEMBERS];
     size_t n_unreachable;
     const struct in *in;
@@ -149,6 +151,14 @@ static const char *stall_reason(struct task *task, const struct member_state *ca
                         candidate->region);
 }
 
+/* A move of the identities gets its advice from the command line, which knows the options. */
+static enum errc advise_data_loss(struct task *task, const char *group, const char *target) {
+    return ((const struct move *)task->work)->identities != NULL
+               ? task->err->code
+               : err_advise(task->err, ADVICE_MAY_LOSE_CHANGES, task->service->region,
+                            "failover --to %s --group %s --accept-data-loss", target, group);
+}
+
 static enum errc refuse_stalled(struct task *task, const struct member_state *candidate) {
     const char *group = candidate->group->config->name;
     const char *reason = stall_reason(task, candidate);
@@ -159,13 +169,14 @@ static enum errc refuse_stalled(struct task *task, const struct member_state *ca
                        "Otherwise force the move.",
                        reason);
     }
-    return reason == NULL
-               ? ERR_NO_MEMORY
-               : err_set(task->err, ERR_INVALID_REQUEST,
-                         "The group %s has not moved, and takes no writes. %s It takes over by "
-                         "itself when that is corrected. Otherwise fail over to another member, or "
-                         "run: redoubt failover --to %s --group %s --accept-data-loss",
-                         group, reason, candidate->region, group);
+    if (reason == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    (void)err_set(task->err, ERR_INVALID_REQUEST,
+                  "The group %s has not moved, and takes no writes. %s It takes over by "
+                  "itself when that is corrected. You can also fail over to another member.",
+                  group, reason);
+    return advise_data_loss(task, group, candidate->region);
 }
 
 static task_fn await_move;
@@ -339,12 +350,16 @@ static const char *writes_note(struct task *task) {
 }
 
 static const char *handover_obstacle(struct task *task, const struct member_state *target) {
-    const struct move *move = task->work;
+    struct move *move = task->work;
     const char *region = move->survey.newest->epoch->region;
     const struct member_state *primary = group_survey_state(&move->survey, region);
     const char *other = handover_target(primary);
 
     if (!group_survey_is_led_by(&move->survey, region)) {
+        if (!move->may_fail_over && move->identities == NULL) {
+            advice_set(&move->advice, ADVICE_PRIMARY_SILENT, task->service->region,
+                       "failover --group %s --to %s", move->survey.name, target->region);
+        }
         return arena_printf(task->arena,
                             "The primary %s %s. If that lasts, use `redoubt failover`.", region,
                             primary->answers ? "waits for the other members, or is being replaced"
@@ -387,6 +402,8 @@ static const char *pause_obstacle(struct task *task, const struct member_state *
     const char *from = is_outbound ? primary->region : target->region;
     const char *to = is_outbound ? target->region : primary->region;
 
+    advice_set(&((struct move *)task->work)->advice, ADVICE_REPLICATION_PAUSED, from,
+               "region resume %s", to);
     return arena_printf(task->arena,
                         "The primary %s answers, but replication from %s to %s is paused. Run "
                         "`redoubt region resume %s` in %s first.",
@@ -444,14 +461,24 @@ static enum errc refuse_move(struct task *task, const char *obstacle) {
 
     out->can_move = op_bool(false);
     out->obstacle = obstacle;
-    return admin_how_has(in->how, "dry-run")
-               ? finish(task)
-               : err_set(task->err, ERR_INVALID_REQUEST, "The group %s cannot move to %s. %s",
-                         in->group, in->region, obstacle);
+    if (admin_how_has(in->how, "dry-run")) {
+        return finish(task);
+    }
+    (void)err_set(task->err, ERR_INVALID_REQUEST, "The group %s cannot move to %s. %s", in->group,
+                  in->region, obstacle);
+    task->err->advice = ((const struct move *)task->work)->advice; /* the obstacle has it as text */
+    return ERR_INVALID_REQUEST;
+}
+
+static task_fn move_surveyed;
+
+static enum errc survey_again(struct task *task) {
+    return group_survey_run(task, move_surveyed);
 }
 
 static enum errc fail_over(struct task *task, const struct member_state *target) {
     const struct in *in = in_of(task);
+    struct move *move = task->work;
     struct out *out = out_of(task);
     const char *missing = describe_loss(task, target);
 
@@ -465,10 +492,17 @@ static enum errc fail_over(struct task *task, const struct member_state *target)
         return finish(task);
     }
     if (out->missing != NULL && !admin_how_has(in->how, "accept-data-loss")) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "The group %s was not moved to %s. %s Such changes are kept as conflicts "
-                       "when their region returns. To fail over anyway, add --accept-data-loss.",
-                       in->group, in->region, missing);
+        /* The connection may just have come back, and then a switchover loses nothing. */
+        if (!move->has_awaited_link && group_survey_is_led_by(&move->survey, out->primary)) {
+            move->has_awaited_link = true;
+            move->n_unreachable = 0;
+            return task_pause(task, LIMIT_GROUP_HEARTBEAT_MS + GROUP_PROBE_MS, survey_again);
+        }
+        (void)err_set(task->err, ERR_INVALID_REQUEST,
+                      "The group %s was not moved to %s. %s Such changes are kept as conflicts "
+                      "when their region returns.",
+                      in->group, in->region, missing);
+        return advise_data_loss(task, in->group, in->region);
     }
     return order_failover(task, false);
 }
@@ -509,10 +543,9 @@ static enum errc fail_over_without_majority(struct task *task, const struct memb
         return out->missing != NULL ? finish(task) : ERR_NO_MEMORY;
     }
     if (!admin_how_has(in->how, "accept-data-loss")) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "The group %s was not moved to %s. %s To fail over without a majority, add "
-                       "--accept-data-loss.",
-                       in->group, in->region, out->missing);
+        (void)err_set(task->err, ERR_INVALID_REQUEST, "The group %s was not moved to %s. %s",
+                      in->group, in->region, out->missing);
+        return advise_data_loss(task, in->group, in->region);
     }
     /* Another region than this one may reach more members, so it first tries for a majority. */
     move->may_force = !has_stalled && strcmp(in->region, task->service->region) != 0;

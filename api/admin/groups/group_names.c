@@ -15,10 +15,11 @@ static enum errc check_change(struct task *task, const struct group_names_change
                        kept, config->name);
     }
     if (kept[0] != '\0' && change->primary_level < LEVEL_OF_KEPT_NAMES) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "A name can be kept only when the primary of the group %s has finished its "
-                       "upgrade. Run `redoubt node raise-level` in that region.",
-                       config->name);
+        (void)err_set(
+            task->err, ERR_INVALID_REQUEST,
+            "A name can be kept only when the primary of the group %s has finished its upgrade.",
+            config->name);
+        return task_advise_level(task, change->primary);
     }
     if (dropped[0] != '\0' && strcmp(dropped, change->removed) != 0 &&
         !group_keeps_name(config, dropped)) {

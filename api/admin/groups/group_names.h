@@ -29,6 +29,7 @@ struct group_names_change {
     const char *removed;
     const char *kept;
     const char *dropped;
+    const char *primary;
     unsigned primary_level;
 };
 

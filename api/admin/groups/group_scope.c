@@ -144,10 +144,12 @@ enum errc group_scope_restore_keys(struct task *task, struct group_checks *check
     const char *here = task->service->region, *name = checks->config->name;
 
     if (strcmp(checks->primary, here) != 0) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "--former-keys uses the keys that the versions have in %s, so that region "
-                       "must be the primary. Run this first: redoubt switchover --group %s --to %s",
-                       here, name, here);
+        (void)err_set(task->err, ERR_INVALID_REQUEST,
+                      "--former-keys uses the keys that the versions have in %s, so that region "
+                      "must be the primary.",
+                      here);
+        return err_advise(task->err, ADVICE_NEEDS_OTHER_PRIMARY, here,
+                          "switchover --group %s --to %s", name, here);
     }
     checks->adopts = checks->restores_keys = true;
     return OK;

@@ -1,14 +1,21 @@
 // Merges the equal problems and notices of a status report, links them to pages, and finds the commands in their fixes.
 import { href } from "../shell/route";
 import type { RegionView } from "./model";
-import type { Problem } from "./status";
+import type { Problem, Step } from "./status";
+
+export interface CureLine {
+  text: string;
+  /** The line continues the answer whose condition an earlier line has named. */
+  continues: boolean;
+}
 
 export interface Finding {
   isUrgent: boolean;
   /** The regions, or the nodes with their regions, that have this finding. */
   places: string[];
   what: string;
-  fix: string;
+  /** The lines of the cure. A former release reports only one. */
+  cure: CureLine[];
   /** The page that shows the details. */
   page: { title: string; href: string } | undefined;
 }
@@ -46,6 +53,17 @@ export function causesOf(problems: readonly Problem[]): Problem[] {
   return problems.filter(({ kind = "", what }) => !CONSEQUENCE.test(kind) || !what.split(/[^\w-]/).some((word) => lost.includes(word)));
 }
 
+/** Gives each step a line if a command is followed by another step, as `redoubt status` does. */
+function linesOf(fix: string, steps: readonly Step[]): CureLine[] {
+  if (!steps.slice(0, -1).some(({ command }) => command !== undefined)) {
+    return fix === "" ? [] : [{ text: fix, continues: false }];
+  }
+  return steps.map(({ answer, command, text }, i) => ({
+    text: command === undefined ? text : `${text}: ${command}`,
+    continues: answer !== undefined && answer === steps[i - 1]?.answer,
+  }));
+}
+
 /** Merges findings that have the same text, and keeps their order. */
 export function mergeFindings(problems: readonly Problem[], regions: readonly RegionView[]): Finding[] {
   const merged = new Map<string, Finding>();
@@ -53,7 +71,7 @@ export function mergeFindings(problems: readonly Problem[], regions: readonly Re
     const { urgent, region, node, what, fix = "" } = problem;
     const page = pageOf(problem);
     const key = JSON.stringify([urgent, what, fix, page]);
-    const finding = merged.get(key) ?? { isUrgent: urgent, places: [], what: shorten(what), fix, page };
+    const finding = merged.get(key) ?? { isUrgent: urgent, places: [], what: shorten(what), cure: linesOf(fix, problem.cure?.steps ?? []), page };
     const name = regions.find((one) => one.name === region)?.nodes.find((one) => one.node.id === node)?.name ?? node;
     finding.places.push(name === undefined ? region : `${name} in ${region}`);
     merged.set(key, finding);

@@ -79,6 +79,13 @@ export interface Link {
   error?: string;
 }
 
+/** A step of a cure. With a command, `text` is the words before that command. */
+export interface Step {
+  answer?: string;
+  command?: string;
+  text: string;
+}
+
 export interface Problem {
   kind?: string;
   urgent: boolean;
@@ -86,6 +93,7 @@ export interface Problem {
   node?: string;
   what: string;
   fix?: string;
+  cure?: { steps: Step[] };
 }
 
 export interface Status {

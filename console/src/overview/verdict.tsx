@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { Button, CopyButton, LinkButton, listOf, messageOf, plural, Status as StatusIcon, Time, type Tone, TONE_ICONS } from "../design";
 import { groupsOf, takesWrites } from "../failover/summary";
-import { causesOf, type Finding, lostRegions, mergeFindings, splitFix } from "./findings";
+import { causesOf, type CureLine, type Finding, lostRegions, mergeFindings, splitFix } from "./findings";
 import type { LinkView } from "./links";
 import type { RegionView } from "./model";
 import { reportsOf, type Status } from "./status";
@@ -35,9 +35,9 @@ function Banner({ tone, title, about, action, children }: BannerProps) {
   );
 }
 
-function Fix({ text }: { text: string }) {
+function Fix({ text, continues }: CureLine) {
   return (
-    <p class="muted">
+    <p class={continues ? "muted fix-continued" : "muted"}>
       {splitFix(text).map((part, i) =>
         !part.isCommand ? (
           part.text
@@ -55,7 +55,7 @@ function Fix({ text }: { text: string }) {
 function Findings({ findings, areNotices = false }: { findings: readonly Finding[]; areNotices?: boolean }) {
   return (
     <ul class="findings">
-      {findings.map(({ isUrgent, places, what, fix, page }, i) => (
+      {findings.map(({ isUrgent, places, what, cure, page }, i) => (
         <li key={i}>
           <StatusIcon tone={areNotices ? "info" : isUrgent ? "bad" : "warn"} />
           <div>
@@ -63,7 +63,9 @@ function Findings({ findings, areNotices = false }: { findings: readonly Finding
               {isUrgent && <span class="visually-hidden">Urgent. </span>}
               <strong>{listOf(places)}:</strong> {what}
             </p>
-            {fix !== "" && <Fix text={fix} />}
+            {cure.map((line, k) => (
+              <Fix key={k} {...line} />
+            ))}
           </div>
           {page !== undefined && (
             <LinkButton small href={page.href}>

@@ -3,7 +3,8 @@
 # Every alert names its "region", and an alert about replication names the other region as "peer". A job is one deployment.
 # "critical" means that clients fail or data are at risk now. "warning" can wait for working hours.
 # The annotation "problems" names the kinds of problem under which `redoubt status --json` reports the same failure.
-# The annotation "runbook" names the place in the manual that has the cure. The label "site" serves the inhibit rules of alertmanager.yml.
+# `redoubt status` prints the cure. The annotation "runbook" names the place in the manual that explains it.
+# The label "site" serves the inhibit rules of alertmanager.yml.
 # Thresholds in minutes are written as N * 60, those in days as N * 86400.
 groups:
   - name: redoubt
@@ -111,7 +112,7 @@ groups:
           problems: region_down no_leader
           runbook: docs/disasters.md#when-a-region-is-lost
           summary: Region {{ $labels.region }} has no leader, or no node that is ready.
-          description: Bring a majority of its nodes back, and unseal them. If the region is lost, follow docs/disasters.md.
+          description: Bring a majority of its nodes back, and unseal them. If the region is lost, `redoubt status` in another region has the steps.
 
       # Here and below, max_over_time carries what only the leader reports across an election.
       - alert: RedoubtQuorumAtRisk
@@ -226,7 +227,7 @@ groups:
           problems: store_errors
           runbook: docs/nodes.md#rebuild-a-node
           summary: The store of node {{ $labels.instance }} of {{ $labels.region }} has failed to write its tables.
-          description: Repair or replace the disk, and restart the node. If its store is damaged, run `redoubt node rebuild`.
+          description: Repair or replace the disk, and restart the node. If it refuses to start, its message says how to rebuild it.
 
       # ---- Certificates ----
 
@@ -402,7 +403,7 @@ groups:
           problems: replication_without_peer
           runbook: docs/troubleshooting.md#replication
           summary: Region {{ $labels.region }} cannot replicate {{ $value }} of its secrets, because their target region is not a peer.
-          description: Run `redoubt replication status` for the secrets. Add the region, or remove it from their replication.
+          description: Run `redoubt replication status` for the secrets. Add the region, or remove it from their replication and run `redoubt region remove REGION --force`.
 
       - alert: RedoubtReplicasUnconfirmed
         expr: |
@@ -460,7 +461,7 @@ groups:
           problems: duplicate_primaries
           runbook: docs/promotion.md#the-region-comes-back
           summary: Of the secrets that {{ $labels.region }} has promoted, {{ $value }} can be written in {{ $labels.peer }} too.
-          description: The log event primaries.duplicate names them. Delete one of the two, or run `redoubt region return {{ $labels.peer }}` to make it a replica.
+          description: The log event primaries.duplicate names them. Delete one of the two, or run `redoubt region return {{ $labels.peer }} --overwrite NAMES` to make it a replica.
 
       - alert: RedoubtSecretsLocked
         expr: |
@@ -498,7 +499,7 @@ groups:
           problems: identities_stale
           runbook: docs/disasters.md#the-home-of-the-identities-is-lost
           summary: Region {{ $labels.region }} gets no changes of users, keys and policies from their home region.
-          description: Access keys that were revoked since then still work here. The leader's log gives the reason. If the home is lost, follow docs/disasters.md.
+          description: Access keys that were revoked since then still work here. The leader's log gives the reason. If the home is lost, `redoubt status` has the steps.
 
       - alert: RedoubtIdentitiesUnwritable
         expr: max by (job, region) (redoubt:node and on (job, instance) redoubt_identity_writable == 0)
@@ -581,7 +582,7 @@ groups:
           problems: group_no_primary
           runbook: docs/troubleshooting.md#failover-groups
           summary: Region {{ $labels.region }} knows no writable primary of the failover group {{ $labels.group }}.
-          description: Run `redoubt status` for the cause. If the primary is lost, run `redoubt failover`.
+          description: Run `redoubt status` for the cause. It also has the commands for a primary that is lost.
 
       - alert: RedoubtGroupWithoutMajority
         expr: |

@@ -75,6 +75,23 @@ test("the cost of losing a site leads to the secrets at risk", async (t) => {
   assert.match(page.url(), /state=AtRisk/);
 });
 
+test("a cure with several commands has a line for each step", async (t) => {
+  const page = await t.signIn();
+  await showInvented(page, [EU, EAST, WEST], (status) => {
+    const steps = [
+      { answer: "yes", text: "Check the nodes." },
+      { answer: "no", text: "If the region is lost", command: "redoubt invite NEW_REGION=HOST" },
+      { answer: "no", text: MARKUP },
+      { answer: "no", text: "Then", command: `redoubt protect --without ${EAST}` },
+    ];
+    status.problems = [{ urgent: true, region: EAST, what: "The region does not answer.", fix: "This text is not shown.", cure: { steps } }];
+  });
+  await verdict(page).getByRole("button", { name: `Copy redoubt protect --without ${EAST}`, exact: true }).waitFor();
+  const continued = await verdict(page).locator(".fix-continued").allInnerTexts();
+  assert.deepEqual(continued.map((text) => text.trim().replace(/\s+/g, " ")), [MARKUP, `Then: redoubt protect --without ${EAST}`]);
+  assert.equal(await verdict(page).getByText("This text is not shown.").count(), 0);
+});
+
 test("findings are merged, stay text, and their commands can be copied", async (t) => {
   const page = await t.signIn({ permissions: ["clipboard-read", "clipboard-write"] });
   await showInvented(page, [EU, EAST, WEST], (status) => {

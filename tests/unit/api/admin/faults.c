@@ -28,7 +28,7 @@ static void ask(struct link_faults *faults, const char *json, int status, const 
     const int actual = code == OK ? 200 : admin_status_of(code);
 
     if (code != OK) {
-        admin_error_write(&driver.body, code, driver.err.message);
+        admin_error_write(&driver.body, code, driver.err.message, NULL);
     }
     if (actual != status || strstr(driver_text(&driver.body), part) == NULL) {
         fail_msg("%s: expected %d with %s, got %d: %s", json, status, part, actual,

@@ -320,8 +320,8 @@ static void test_answers_keep_their_members(void **state) {
          "links:[{account:s,acknowledged:n,error:s,lag_ms:n,message:s,name:s,region:s,retry_ms:n,"
          "revision:n,status:s}],more:b,region:s,regions:[{calls_today:n,error:s,error_ms:n,failed:"
          "n,"
-         "lag_ms:n,outage:s,outage_ms:n,paused:b,peer:b,region:s,retry_ms:n,seen_ms:n,unconfirmed:"
-         "b,unreadable:n,waiting:n}],unreadable:[{name:s,reason:s,region:s}]}",
+         "lag_ms:n,outage:s,outage_ms:n,paused:b,peer:b,region:s,removed:b,retry_ms:n,seen_ms:n,"
+         "unconfirmed:b,unreadable:n,waiting:n}],unreadable:[{name:s,reason:s,region:s}]}",
          "{copies:[{name:s,status:s}],copies_failed:n,copies_waiting:n,"
          "links:[{acknowledged:n,name:s,revision:n,status:s}],more:b,region:s,regions:[{failed:n,"
          "paused:b,peer:b,region:s,waiting:n}],unreadable:[{name:s}]}"},
@@ -415,7 +415,8 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
 #define GROUP_OPTIONS "acks:s,automatic:b,preferred:[s],reads:s,takes_keys:b,owns_keys:b"
 #define GROUP_CHANGED                                                                              \
     "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
-    "s,reason:s}]," GROUP_OPTIONS ",kept_names:[s],keeps_names:b,turned_off:[s],witnesses:[s]}"
+    "s,reason:s}],low_region:s," GROUP_OPTIONS                                                     \
+    ",kept_names:[s],keeps_names:b,turned_off:[s],witnesses:[s]}"
 #define GROUP_SUMMARY                                                                              \
     "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,kept_names:[s],keeps_names:b,is_"       \
     "leaving:"                                                                                     \

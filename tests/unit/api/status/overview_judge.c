@@ -66,10 +66,31 @@ static void be_healthy(void) {
     west.others = &back;
 }
 
+/* Every answer must lead to a step that does more than look, and `fix` must have every step. */
+static void check_cure(const struct overview_problem *finding) {
+    const struct cure *cure = &finding->cure;
+    bool acts_on_yes = false, acts_on_no = false;
+
+    for (const struct cure_step *step = cure->steps; step < cure->steps + cure->n_steps; step++) {
+        const bool is_look = strcmp(step->act, "look") == 0;
+
+        assert_int_equal(step->command[0] != '\0', is_look || strcmp(step->act, "run") == 0);
+        assert_true(step->answer[0] == '\0' || cure->question_text[0] != '\0');
+        assert_non_null(strstr(finding->fix, step->text));
+        assert_non_null(strstr(finding->fix, step->command));
+        acts_on_yes |= !is_look && strcmp(step->answer, "no") != 0;
+        acts_on_no |= !is_look && strcmp(step->answer, "yes") != 0;
+    }
+    if (!acts_on_yes || !acts_on_no) {
+        fail_msg("the cure of %s is incomplete: %s", finding->kind, finding->fix);
+    }
+}
+
 static void note_kind(const struct overview_problem *finding) {
     for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
         was_reported[kind] |= strcmp(finding->kind, problem_kind_name(kind)) == 0;
     }
+    check_cure(finding);
 }
 
 /* Evaluates `region` and `west`. The result is the caller's to overview_fini. */
@@ -152,8 +173,9 @@ static void test_texts_about_nodes(void **state) {
           node->answers = false);
     WRONG("! Two processes run with this node's identity. | Stop one of the two processes.\n",
           node->has_twin = true);
-    WRONG("! The node's disk has lost acknowledged writes, so it neither votes nor serves. | Run "
-          "on that node: redoubt node rebuild\n",
+    WRONG("! The node's disk has lost acknowledged writes, so it neither votes nor serves. | The "
+          "node rebuilds itself as soon as its region has a leader. If it does not, stop its "
+          "server. Run on that node: redoubt node rebuild. Start the server again.\n",
           node->is_outdated = true);
     WRONG("Only 9% of the disk is free. | Free space on the disk that holds the node's data "
           "folder.\n",
@@ -163,12 +185,13 @@ static void test_texts_about_nodes(void **state) {
           "SIGHUP to the server.\n",
           SAY(node->certificate, "api");
           node->ends_s = NOW_S + 13 * DAY_S);
-    WRONG("! The node's peer certificate has expired. | Install a new certificate, and send SIGHUP "
-          "to the server. To create one: redoubt region cert --node 0000000000000001 --region "
-          "us-east-1 ...\n",
+    WRONG("! The node's peer certificate has expired. | To create a certificate, run on the "
+          "machine with ca.key in us-east-1: redoubt region cert --node 0000000000000001 --region "
+          "us-east-1 --ca-cert CA_CERT --ca-key CA_KEY --cert CERT --key KEY. Install a new "
+          "certificate, and send SIGHUP to the server.\n",
           node->ends_s = NOW_S);
     WRONG("The region runs at level 6, although all of its nodes support level 7. | To finish the "
-          "upgrade, run in that region: redoubt node raise-level\n",
+          "upgrade, run in us-east-1: redoubt node raise-level\n",
           node->level_max = 7);
 }
 
@@ -176,10 +199,11 @@ static void test_texts_about_regions(void **state) {
     WRONG("! The newest backup needs an object that is missing or damaged. | The server repairs "
           "this itself. To follow progress: redoubt backup status\n",
           region.backup.is_damaged = region.backup.is_unrepaired = true);
-    WRONG("Backups were only partly checked, because the leader is still reading the target. | To "
-          "see the details: redoubt backup status\n",
+    WRONG("Backups were only partly checked, because the leader is still reading the target. | Try "
+          "again. To see the details: redoubt backup status\n",
           region.backup.is_unchecked = true);
-    WRONG("1 rotation is overdue. | To list the secrets: redoubt rotation status --failing\n",
+    WRONG("1 rotation is overdue. | To list the secrets: redoubt rotation status --failing. Remove "
+          "each cause. Then try again: redoubt rotation run SECRET --retry\n",
           region.overdue = 1);
     WRONG("Replication to eu-west-1 is paused. | To resume it: redoubt region resume eu-west-1\n",
           other.is_paused = true);
@@ -187,19 +211,25 @@ static void test_texts_about_regions(void **state) {
           "eu-west-1. | Repair the connection. Waiting changes are then sent automatically.\n",
           other.waiting = 1;
           SAY(other.outage, "unreachable"); SAY(other.error, "timeout"));
-    WRONG("! eu-west-1 refuses changes from us-east-1 (403). | Remove the cause. Waiting changes "
-          "are then sent automatically.\n",
+    WRONG("! eu-west-1 refuses changes from us-east-1 (403). | Remove the cause. If eu-west-1 does "
+          "not know this region, run `redoubt region add` there. Waiting changes are then sent "
+          "automatically.\n",
           SAY(other.outage, "refused");
           SAY(other.error, "403"));
     WRONG("Replication to eu-west-1 is 61 s behind. | To list the secrets: redoubt replication "
-          "status --region eu-west-1\n",
+          "status --region eu-west-1. If the lag grows, check the connection, and the disks of "
+          "eu-west-1.\n",
           other.lag_ms = 61000);
-    WRONG("2 replicas have failed in eu-west-1. | To see the reasons: redoubt replication status\n",
+    WRONG("2 replicas have failed in eu-west-1. | To see the reasons: redoubt replication status. "
+          "Each reason says how to go on.\n",
           other.failed = 2);
     WRONG("3 secrets are set to replicate to eu-west-1, which is not a peer. | To list the "
-          "secrets: redoubt replication status\n",
+          "secrets: redoubt replication status. Add the region with `redoubt region add`. If it is "
+          "gone for good, call RemoveRegionsFromReplication for those secrets. Then: redoubt "
+          "region remove eu-west-1 --force\n",
           other.is_peer = false;
           other.waiting = 3);
+    FINDS("", other.is_peer = false, other.is_removed = true, other.waiting = 3);
 }
 
 static void add_voters(size_t n, size_t n_silent) {
@@ -270,7 +300,10 @@ static void lose_the_west(void) {
 static void test_a_lost_region_is_one_problem(void **state) {
     WRONG("! The region does not answer (no route). us-east-1 cannot send 2 changes to eu-west-1. "
           "us-east-1 cannot update its users, keys and policies from this home region. | Check the "
-          "nodes of eu-west-1. If the region is lost: redoubt region promote eu-west-1\n",
+          "nodes of eu-west-1. If the region is lost, run in us-east-1: redoubt region promote "
+          "eu-west-1. For the users, keys and policies, run in us-east-1: redoubt region move-home "
+          "us-east-1 --force. Unless you restore it from a backup, run in every other region: "
+          "redoubt region remove eu-west-1 --force\n",
           lose_the_west());
     FINDS("no_leader", miss_the_west(); west.leader = 0);
     FINDS("node_sealed", miss_the_west(); west.nodes[0].is_sealed = true);
@@ -343,7 +376,8 @@ static void test_a_failed_node_is_one_problem(void **state) {
     WRONG("! The region has no leader, so it accepts no writes. It needs 2 of its 3 voters, and "
           "has 1. Node 0000000000000002 (a) does not answer. Node 0000000000000003 (a) does not "
           "answer. | Start or repair the missing voters. If they are lost for good, see: redoubt "
-          "node recover --help\n",
+          "node recover --help. Only you can choose the node that goes on alone, and accept the "
+          "loss of the writes that it lacks.\n",
           add_voters(2, 2);
           region.leader = 0; node->checks.requests = node->checks.unserved = 99);
     FINDS("no_leader node_down", add_voters(2, 1); region.leader = 0);
@@ -355,7 +389,8 @@ static void test_a_failed_node_is_one_problem(void **state) {
           region.checks.peers[0].differences = west.checks.peers[0].differences = -1);
     WRONG("! The disk is full, so the node accepts no writes. The node cannot write its audit "
           "file. The node has refused 99 requests in the last 5 minutes, because no sink worked. | "
-          "Free space on the disk that holds the node's data folder.\n",
+          "Free space on the disk that holds the node's data folder. The refusals are then "
+          "reported for 5 more minutes.\n",
           node->is_disk_full = true;
           SAY(node->checks.failing_sinks, "file");
           node->checks.requests = node->checks.unserved = node->checks.unrecorded = 99);
@@ -370,7 +405,7 @@ static void test_a_failed_node_is_one_problem(void **state) {
           node->checks.requests = node->checks.unserved = 99);
     WRONG("! Backups are failing, so recent writes may be missing from the backup target. The next "
           "backup is overdue. The next test restore is overdue. | To see the reason: redoubt "
-          "backup status\n",
+          "backup status. Repair the target. The region then catches up by itself.\n",
           region.backup.is_failing = true;
           region.backup.newest_ms = region.backup.proven_ms = 1);
 }
@@ -504,8 +539,10 @@ static void test_members_of_failover_groups(void **state) {
     FINDS("replication_paused", add_group(), member->is_silent = true, other.is_paused = true);
     FINDS("group_secrets_failed", add_group(), member->failed = 1);
     FINDS("region_down", add_group(), member->is_silent = true, lose(&west));
-    assert_says("If the region is lost, and had secrets outside failover groups: "
-                "redoubt region promote eu-west-1\n");
+    assert_says("If the region is lost, and had secrets outside failover groups, run in us-east-1: "
+                "redoubt region promote eu-west-1. Provide a machine for a new region.");
+    assert_says("--add-region NEW_REGION. Run in us-east-1: redoubt failover-group update apps "
+                "--remove-region eu-west-1.");
     FINDS("group_conflicts", add_group(), west_group.conflicts = 1);
     FINDS("group_conflicts", add_group(),
           west_group =
@@ -515,7 +552,8 @@ static void test_members_of_failover_groups(void **state) {
 static void test_primaries_of_failover_groups(void **state) {
     WRONG("! The failover group apps accepts no writes: its primary us-east-1 has restarted, and "
           "waits for a majority of the members. | Start or reconnect the other members. If they "
-          "are lost: redoubt failover --to us-east-1 --group apps\n",
+          "are lost, accept that the latest writes may be missing: redoubt failover --to us-east-1 "
+          "--group apps --accept-data-loss\n",
           add_group(), SAY(own_group.role, GROUP_IS_RESTARTED), own_group.is_writable = false);
     FINDS("group_no_primary", add_group(), SAY(own_group.role, GROUP_IS_FENCED),
           own_group.is_writable = false);
@@ -526,12 +564,12 @@ static void test_primaries_of_failover_groups(void **state) {
     /* The later of two failovers wins, although the earlier one has the higher number. */
     WRONG("! The primary of the failover group apps is us-east-1 (epoch 2), but eu-west-1 still "
           "takes eu-west-1 for the primary (epoch 3). Writes in eu-west-1 will become conflicts. | "
-          "Keep clients away from eu-west-1, and repair its connection to us-east-1.\n",
+          "Keep clients away from eu-west-1. Repair its connection to us-east-1.\n",
           add_group(), SAY(west_group.role, GROUP_IS_PRIMARY), SAY(west_group.primary, "eu-west-1"),
           west_group.epoch = 3, west_group.began_ms--, own_group.members[0].is_silent = true);
     WRONG("! The primary of the failover group apps is us-east-1 (epoch 2), but eu-west-1 still "
           "takes eu-west-1 for the primary (epoch 1). Writes in eu-west-1 will become conflicts. | "
-          "Keep clients away from eu-west-1, and repair its connection to us-east-1.\n",
+          "Keep clients away from eu-west-1. Repair its connection to us-east-1.\n",
           add_group(), SAY(west_group.role, GROUP_IS_PRIMARY), SAY(west_group.primary, "eu-west-1"),
           west_group.epoch = 1, own_group.members[0].is_silent = true);
 }
@@ -606,12 +644,12 @@ static void test_how_one_of_two_members_goes_on(void **state) {
     assert_says("To go on without a majority, run in us-east-1: redoubt failover-group update apps "
                 "--acks 1\n");
     FINDS("region_down group_no_primary", add_majority_group(2), lose(&region));
-    assert_says("redoubt failover --to eu-west-1 --group apps --accept-data-loss, and then: "
-                "redoubt failover-group update apps --acks 1\n");
+    assert_says("redoubt failover --to eu-west-1 --group apps --accept-data-loss. Then: redoubt "
+                "failover-group update apps --acks 1\n");
     FINDS("group_no_primary region_down", add_majority_group(2), lose(&west),
           SAY(own_group.role, GROUP_IS_RESTARTED), own_group.is_writable = false,
           own_group.is_recovering = true);
-    assert_says("redoubt failover --to us-east-1 --group apps --accept-data-loss, and then: ");
+    assert_says("redoubt failover --to us-east-1 --group apps --accept-data-loss. Then: ");
     /* A takeover with all members needs no force, even if all of them have restarted. */
     FINDS("group_no_primary", add_majority_group(2), SAY(own_group.role, GROUP_IS_RESTARTED),
           own_group.is_writable = false, own_group.is_recovering = west_group.is_recovering = true);
