@@ -1,6 +1,7 @@
 #include "storage/groups/group_quorum.h"
 
 #include "base/bytes.h"
+#include "base/mark.h"
 #include "storage/engine/key.h"
 
 #include <string.h>
@@ -69,6 +70,9 @@ int group_ballot_compare(const Redoubt__GroupBallot *a, const Redoubt__GroupBall
     }
     const int order = group_epoch_compare(a->epoch, b->epoch);
 
+    MARK_IF(a->stamp != 0 && b->stamp != 0 &&
+                (order > 0 ? a->stamp < b->stamp : order < 0 && a->stamp > b->stamp),
+            BALLOT_EPOCH_DECIDES);
     return order != 0 ? order : (a->stamp > b->stamp) - (a->stamp < b->stamp);
 }
 
@@ -103,8 +107,10 @@ static enum group_ack receipt_check(const Redoubt__GroupReceipt *receipt,
         return GROUP_ACK_STORED;
     }
     if (lists_any(receipt->failed, receipt->n_failed, ticket)) {
+        MARK(RECEIPT_FAILS_NAME);
         return GROUP_ACK_UNSTORABLE;
     }
+    MARK_IF(lists_any(receipt->awaited, receipt->n_awaited, ticket), RECEIPT_AWAITS_NAME);
     return receipt->is_listed && !lists_any(receipt->awaited, receipt->n_awaited, ticket)
                ? GROUP_ACK_STORED
                : GROUP_ACK_WAITING;

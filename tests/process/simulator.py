@@ -46,6 +46,12 @@ def fingerprint():
     return f"{PROGRAM.simulator_fingerprint():016x}"
 
 
+def read_mark(number):
+    """Returns how often the servers have passed a mark of base/marks.def, and the host that has passed it last."""
+    PROGRAM.simulator_read_mark.restype = ctypes.POINTER(ctypes.c_uint * 2)
+    return tuple(PROGRAM.simulator_read_mark(number).contents)
+
+
 class Clock:
     """The wall clock of a host, with the methods of clock.Clock."""
 

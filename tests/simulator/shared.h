@@ -18,6 +18,7 @@ enum {
     THREADS_MAX = 2048,
     PROCESSES_MAX = 128,
     HOSTS_MAX = 64,
+    MARKS_MAX = 128,
     /* Every process inherits these two descriptors, and cannot close them. */
     SHARED_FD = 1000, /* the memory of `struct simulation` */
     EVENTS_FD = 1001, /* an epoll instance with every descriptor for which a thread has waited */
@@ -72,6 +73,12 @@ struct connection_request {
     char padding[SEND_BUFFER / 4];
 };
 
+/* The passes of a mark of base/marks.def. */
+struct mark {
+    unsigned count;
+    unsigned host; /* the host that passed it last */
+};
+
 struct simulation {
     uint64_t now; /* the monotonic clock; all times are in nanoseconds */
     uint64_t random;
@@ -83,6 +90,7 @@ struct simulation {
     struct thread threads[THREADS_MAX];
     struct process processes[PROCESSES_MAX];
     struct host hosts[HOSTS_MAX];
+    struct mark marks[MARKS_MAX];
     struct port ports[UINT16_MAX + 1];
 };
 

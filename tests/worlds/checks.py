@@ -1,14 +1,13 @@
 """Checks what a client can see of the promises. README.md lists the checks by the names that they report."""
+import concurrent.futures
 import time
 
-from client import passes
-from facts import CANARY, VALUE_MARK, token
-from groups import GROUP
+from facts import CANARY, VALUE_MARK, Secret, token
 
 # The first limit is from the manual, and the others are our own choice.
 WRITES_SECONDS = 10
 CURRENT_SECONDS = 10
-RESTART_SECONDS = 5  # until a region that has just started counts for a failover
+READY_SECONDS = 6  # the manual gives a sick node 5 seconds to fail its health check
 RETURN_SECONDS = 20  # for a region that has been stopped or cut off, whose peers call it less and less often
 CATCH_UP_SECONDS = 20
 
@@ -39,18 +38,9 @@ def check_call(world, check, deadline, client, action, **members):
     return False
 
 
-def fail_over_by_hand(world, nodes):
-    """Without --automatic, the administrator decides that the primary is lost. The documented time begins with the command."""
-    node = min(nodes, key=lambda node: world.deployment.region_of(node) in world.nemesis.damaged)
-    if not world.client.but(via=node).call("PutSecretValue", SecretId=CANARY, SecretString=VALUE_MARK, ClientRequestToken=token()).is_ok:
-        words = ("failover", "--to", world.deployment.region_of(node), "--group", GROUP, *["--accept-data-loss"] * (not world.plan.has_majority_acks))
-        until(time.monotonic() + RESTART_SECONDS, lambda: world.deployment.run(node, *words).returncode == 0)
-    return time.monotonic()
-
-
 def check_service(world, nodes):
-    """Returns true if each node takes writes of secrets within the documented time."""
-    began = world.nemesis.last_change if world.plan.mode == "automatic" else fail_over_by_hand(world, nodes)
+    """Returns true if each node takes writes of secrets within the documented time. Without --automatic, that time begins with a cure."""
+    began = world.nemesis.last_change if world.plan.mode == "automatic" else world.operator.end_outage(nodes)
     deadline = max(began + WRITES_SECONDS, world.nemesis.last_cure + RETURN_SECONDS)
     return all(check_call(world, "writes", deadline, world.client.but(via=node), "PutSecretValue", SecretId=CANARY, SecretString=VALUE_MARK,
                           ClientRequestToken=token()) for node in nodes)
@@ -93,11 +83,19 @@ def check_facts(world, nodes):
     return not any(fact.subject == "secret" for fact, _ in pending)
 
 
+def check_versions(world, node, versions):
+    """A later write hides a lost one from a read, but not from the list of the versions. The node must have shown each secret's latest value."""
+    for secret, expected in versions.items():
+        answer = world.client.but(via=node).call("ListSecretVersionIds", SecretId=secret.id, IncludeDeprecated=True, MaxResults=100)
+        if answer.is_ok and (lost := expected - {row["VersionId"] for row in answer["Versions"]}):
+            world.report_loss(secret, "a list without them", f"{node} lacks {len(lost)} acknowledged versions")
+
+
 def check_isolated_members(world):
     """A member that is cut off must tell balancers that it is not current."""
     if time.monotonic() - world.nemesis.last_change > CURRENT_SECONDS:
         for node in world.nemesis.isolated_nodes():
-            if passes(world.deployment, node, "/readyz?current"):
+            if world.balancer.passes(node, "/readyz?current"):
                 world.report("current", f"{node} is cut off, and passes /readyz?current")
 
 
@@ -108,7 +106,7 @@ def check_recovery(world):
     def lagging():
         return {region for group in groups for region in deployment.lagging_members(node, group)}
     deployment, deadline = world.deployment, time.monotonic() + RETURN_SECONDS
-    groups = (GROUP, "@identities") if world.plan.mode == "automatic" else (GROUP,)
+    groups = (deployment.group, "@identities") if world.plan.mode == "automatic" else (deployment.group,)
     if not deployment.witness and not world.nemesis.damaged:
         return True
     if world.nemesis.impaired_nodes():
@@ -130,9 +128,12 @@ def check_all(world):
     is_fine = bool(nodes) and check_service(world, nodes)
     if is_fine:
         check_other_services(world, nodes[0])
+        versions = {fact: set(fact.later_versions) for fact in world.facts if isinstance(fact, Secret) and fact.later_versions}
         if not check_facts(world, nodes):
             world.trace(world.deployment.describe(nodes[0]))
             raise End
+        if world.has_majority_acks():
+            check_versions(world, nodes[0], versions)
     elif nodes and not world.nemesis.active:
         if world.deployment.problems(nodes[0]) == []:
             world.report("status", "status reports no problem, although writes fail")
@@ -147,7 +148,7 @@ def check_lag(world):
     now, facts = time.monotonic(), world.facts[-12:]
     for fact in facts:
         fact.promises = [*fact.promises[-2 * CURRENT_SECONDS:], (now, world.promised(fact))]
-    fact, node = world.rng.choice(facts), world.rng.choice(world.deployment.nodes_of(*world.deployment.members))
+    fact, node = world.rng.choice(facts), world.rng.choice(world.balancer.nodes)
     floor = min(promise for _, promise in fact.promises)
     if fact.promises[0][0] <= now - CURRENT_SECONDS and not fact.is_retired:
         is_shown, state = fact.shows(world.client.but(via=node, needs_current=True), floor)
@@ -155,11 +156,49 @@ def check_lag(world):
             world.report_loss(fact, state, f"{node} shows {state!r} instead of {fact.states[floor]!r}, and claims to be current")
 
 
+def check_serving(world, node):
+    """Runs all the time. A node that goes on passing a health check must not go on failing an ordinary read."""
+    balancer, began = world.balancer, time.monotonic()
+    while node in balancer.nodes and node in balancer.ready and balancer.passes(node, "/readyz"):
+        answer = world.reader.but(via=node).call("GetSecretValue", timeout=3, SecretId=CANARY)
+        if answer.is_ok or not balancer.passes(node, "/readyz"):
+            break
+        if time.monotonic() - began > READY_SECONDS:
+            region = world.deployment.region_of(node)
+            present = {"passes-current": balancer.passes(node, "/readyz?current"), "unanswered": answer.is_unavailable,
+                       "former-site": region in world.lost, "damaged-site": region in world.nemesis.damaged,
+                       **{f"own-{fault.kind}": True for fault in world.nemesis.active if node in fault.nodes}}
+            world.report("serves", f"{node} passes /readyz, but has failed every read for {READY_SECONDS} s: {answer}",
+                         [word for word, is_true in present.items() if is_true])
+            break
+        time.sleep(1)
+    time.sleep(3)
+
+
+def check_sdk(world, primary):
+    """Call this right after a fault has struck a healthy group. If the primary keeps its majority, a current SDK's attempts must suffice."""
+    def call(number):
+        time.sleep(number * 0.3)
+        client = world.client.but(via=nodes[number % len(nodes)], keeps_connections=number % 2 == 0)
+        return client.call_as_sdk("TagResource", timeout=8, SecretId=CANARY, Tags=[{"Key": "sdk", "Value": str(number)}])
+    faults, region_of = world.nemesis.active, world.deployment.region_of
+    if len(faults) != 1 or faults[0].kind not in ("isolate", "cut", "kill", "pause", "disk") or primary in map(region_of, faults[0].nodes):
+        return
+    struck = faults[0].nodes or {node for cut in faults[0].cuts for node in cut}
+    nodes = [node for node in world.balancer.nodes if node in struck and region_of(node) != primary] or world.balancer.nodes
+    with concurrent.futures.ThreadPoolExecutor(12) as pool:
+        failed = [answers for answers in pool.map(call, range(12)) if not answers[-1].is_ok]
+    if failed:
+        is_at_struck = all(answer.node in struck for answers in failed for answer in answers)
+        world.report("sdk", f"{len(failed)} of 12 writes have used up their attempts, although {primary} has its majority: {failed[0][-1]}",
+                     ["at-struck-member"] * is_at_struck)
+
+
 def read_at_random(world):
     """Runs all the time. A linearizable read shows every acknowledged change of a secret, and any read shows only what was written."""
     time.sleep(0.25)
     fact, node = world.rng.choice(world.facts[-12:]), world.balancer.choose()
-    is_linearizable = fact.subject == "secret" and world.plan.has_majority_acks and world.rng.random() < 0.5
+    is_linearizable = fact.subject == "secret" and world.has_majority_acks() and world.rng.random() < 0.5
     if node is None or fact.is_retired:
         return
     is_shown, state = fact.shows(world.client.but(via=node, is_linearizable=is_linearizable), fact.acknowledged)

@@ -46,12 +46,12 @@ class Fact:
         """Returns the state that a client sees, and the region that has answered. The state is None without a usable answer."""
         raise NotImplementedError
 
-    def call(self, action, done_if=(), client=None, **members):
+    def call(self, action, done_if=(), client=None, first_via=None, **members):
         """Repeats a call until it is acknowledged. `done_if` has the errors by which a repetition learns that an earlier try took effect."""
         self.n_tries = 0
         while not self.is_retired:
             self.n_tries += 1
-            answer = (client or self.client).call(action, **members)
+            answer = (client or self.client).but(**{"via": first_via} if first_via and self.n_tries == 1 else {}).call(action, **members)
             self.world.trace(f"{self.name}: {action} at {answer}")
             if answer.is_ok or (answer.code in done_if and self.n_tries > 1):
                 return answer
@@ -84,6 +84,7 @@ class Secret(Fact):
     def __init__(self, world, name):
         super().__init__(world, name, MISSING)
         self.id, self.version = name, None  # the version is the first one
+        self.later_versions = []  # the ids of the other acknowledged versions
 
     def next_value(self):
         return f"{VALUE_MARK}{self.name}-{len(self.states)}"
@@ -95,11 +96,12 @@ class Secret(Fact):
         self.id = self.world.rng.choice((self.name, answer["ARN"]))
         return self
 
-    def put(self):
+    def put(self, first_via=None):
         value = self.next_value()
         action = self.world.rng.choice(("PutSecretValue", "UpdateSecret"))
         began = time.monotonic()
-        self.change(value, action, SecretId=self.id, SecretString=value, ClientRequestToken=token())
+        answer = self.change(value, action, first_via=first_via, SecretId=self.id, SecretString=value, ClientRequestToken=token())
+        self.later_versions.append(answer["VersionId"])
         self.world.writes.append((self.name, began, time.monotonic()))
 
     def observe(self, client):

@@ -14,6 +14,8 @@ class Fault:
     text: str
     nodes: set[str] = dataclasses.field(default_factory=set)  # the nodes that cannot serve
     cuts: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # directions between nodes
+    began: float = dataclasses.field(default_factory=time.monotonic)
+    is_visible: bool = True  # `status` must report the fault when it lasts
     holds_machine: bool = False  # no other fault may stop or start these nodes
     undo: Callable[[], object] | None = lambda: None  # None if the fault is permanent
 
@@ -33,7 +35,8 @@ class Health:
     def working_regions(self):
         """Returns the members that have a quorum of healthy nodes."""
         impaired = self.impaired_nodes()
-        return [region for region in self.deployment.voters if 2 * len(set(self.deployment.nodes_of(region)) - impaired) > self.deployment.n_nodes]
+        nodes = {region: set(self.deployment.nodes_of(region)) for region in self.deployment.voters}
+        return [region for region, own in nodes.items() if 2 * len(own - impaired) > len(own)]
 
     def are_linked(self, first, second):
         """An isolation does not count, because it impairs its nodes."""
@@ -70,6 +73,9 @@ class Health:
     def is_free(self, name):
         """Returns true if no active fault holds a machine of this node or region."""
         return not any(fault.holds_machine and fault.nodes.intersection(self.deployment.nodes_of(name)) for fault in self.active)
+
+    def destroyed_regions(self):
+        return {self.deployment.region_of(node) for fault in self.active if fault.undo is None for node in fault.nodes}
 
     def is_whole(self):
         return len(self.working_regions()) == len(self.deployment.voters) and len(self.serving_nodes()) == len(self.deployment.members)

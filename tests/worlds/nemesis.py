@@ -1,19 +1,19 @@
 """Causes the faults of a world. No step is written for a particular fault of the product."""
 import datetime
 import itertools
-import json
 import math
 import re
 import shutil
 import signal
 import time
 
+import marks
 import simulator
-from groups import GROUP
 from health import Fault, Health
 
 AMBUSH_SECONDS = 12
-TRANSITION = re.compile(r"event=(group\.takeover|directory\.move) ")
+TRANSITIONS = ("CANDIDACY_BEGINS", "TAKEOVER", "LOG_REWOUND", "VOTER_RETURNS")
+DAY = 86400
 # None of these commands may lose anything, wherever and whenever it runs.
 ORDERS = ("switchover --to {region}", "switchover --to {region}", "switchover --to {region} --group {group}", "region move-home {region}",
           "failover --to {region} --dry-run", "failover-group test {group}", "failover-group conflicts", "region diff {own} {other} --heal",
@@ -24,8 +24,8 @@ class Nemesis(Health):
     def __init__(self, world):
         super().__init__(world.deployment)
         self.world, self.rng = world, world.nemesis_rng
-        self.spare = list(world.plan.spare)
         self.snapshots = []  # (region, time, folder)
+        self.n_interruptions = 3 * world.plan.interrupts  # the number that is left
 
     # ---- steps ----
 
@@ -39,49 +39,75 @@ class Nemesis(Health):
             getattr(self, self.rng.choice(self.world.plan.faults))()
         self.last_change = time.monotonic()
 
+    def await_mark(self, names, seconds):
+        """Waits until a server passes one of these marks. Returns its region, or None."""
+        before, deadline = marks.read(names), time.monotonic() + seconds
+        while time.monotonic() < deadline:
+            time.sleep(0.002 if len(names) == 1 else 0.01)
+            for name, (count, host) in marks.read(names).items():
+                if count > before[name][0]:
+                    node = next(node for node, machine in self.deployment.machines.items() if machine.host == host)
+                    self.world.trace(f"{node} has passed the mark {name}")
+                    return self.deployment.region_of(node)
+        return None
+
     def ambush(self):
-        """Waits for a region to log a change of its role, and strikes that region at once. Faults at such moments are rare by chance."""
-        def size(node):
-            return self.deployment.log_path(node).stat().st_size
-        sizes = {node: size(node) for node in self.deployment.nodes_of(*self.deployment.members)}
-        while len(self.active) == 1 and time.monotonic() < self.last_change + AMBUSH_SECONDS:
-            time.sleep(0.01)
-            for node in [node for node in sizes if size(node) > sizes[node]]:
-                text, sizes[node] = self.deployment.log_path(node).read_bytes()[sizes[node]:].decode(), size(node)
-                if TRANSITION.search(text) and self.is_free(node) and self.rng.random() < 0.5:
-                    self.rng.choice((self.isolate, self.kill))(node)
-                    self.last_change = time.monotonic()
-                    return
+        """Waits for a region to change its role, and strikes that region at once. Faults at such moments are rare by chance."""
+        deadline = self.last_change + AMBUSH_SECONDS
+        while len(self.active) == 1 and (region := self.await_mark(TRANSITIONS, deadline - time.monotonic())):
+            if region in self.deployment.members and self.is_free(region) and self.rng.random() < 0.4:
+                self.rng.choice((self.isolate, self.kill))(region)
+                return
 
     def heal(self):
-        for fault in [fault for fault in self.active if fault.undo]:
-            self.end(fault)
-        self.last_change = time.monotonic()
+        self.end_all(lambda fault: True)
 
     def begin(self, fault):
         self.world.trace(f"FAULT {fault.text}")
         self.active.append(fault)
+        self.last_change, self.world.calm_since = time.monotonic(), None
         self.deployment.set_cuts(self.cuts())
 
     def end(self, fault):
         self.world.trace(f"FAULT ENDS: {fault.text}")
         fault.undo()
         self.active.remove(fault)
-        self.last_cure = time.monotonic()
+        self.last_cure = self.last_change = time.monotonic()
         self.deployment.set_cuts(self.cuts())
+
+    def end_all(self, is_meant):
+        """Ends the curable faults for which a function is true. Returns true if there was one."""
+        faults = [fault for fault in self.active if fault.undo and is_meant(fault)]
+        for fault in faults:
+            self.end(fault)
+        return bool(faults)
+
+    def release(self, region):
+        return self.end_all(lambda fault: fault.nodes.intersection(self.deployment.nodes_of(region)))
+
+    def find_primary(self):
+        """Returns None if no healthy member can name the primary."""
+        nodes = self.serving_nodes()
+        group = self.deployment.describe_group(nodes[0], self.deployment.group) if nodes else None
+        return group and group.get("primary")
 
     def choose_machines(self, whole_region=False):
         """Returns a member or one of its nodes that no fault has stopped, or None."""
-        names = self.deployment.voters + ([] if whole_region or self.deployment.n_nodes == 1 else self.deployment.nodes_of(*self.deployment.voters))
-        names = [name for name in names if self.is_free(name)]
+        names = [name for name in self.deployment.voters + ([] if whole_region else self.single_nodes()) if self.is_free(name)]
         return self.rng.choice(names) if names else None
 
-    def hold(self, kind, name, undo, detail=""):
-        self.begin(Fault(kind, f"{kind} {name}{detail}", nodes=set(self.deployment.nodes_of(name)), holds_machine=True, undo=undo))
+    def single_nodes(self):
+        """Returns the nodes of the members that have several."""
+        return [node for node in self.deployment.nodes_of(*self.deployment.voters) if "/" in node]
+
+    def hold(self, kind, name, undo, detail="", is_visible=True):
+        self.begin(Fault(kind, f"{kind} {name}{detail}", nodes=set(self.deployment.nodes_of(name)), holds_machine=True, undo=undo,
+                         is_visible=is_visible))
 
     def start(self, name):
         region = self.deployment.region_of(name)
-        if 2 * sum(node in self.deployment.processes for node in self.deployment.nodes_of(region)) < self.deployment.n_nodes:
+        nodes = self.deployment.nodes_of(region)
+        if 2 * sum(node in self.deployment.processes for node in nodes) < len(nodes):
             self.restarted.add(region)
         self.deployment.start(name, wait=False)
 
@@ -93,14 +119,13 @@ class Nemesis(Health):
         return self.rng.choices((("both ways", forth | back), ("outwards", forth), ("inwards", back)), (4, 1, 1))[0]
 
     def isolate(self, name=None):
-        members = self.deployment.voters
-        name = name or self.rng.choice(members + (self.deployment.nodes_of(*members) if self.deployment.n_nodes > 1 else []))
+        name = name or self.rng.choice(self.deployment.voters + self.single_nodes())
         nodes = set(self.deployment.nodes_of(name))
-        how, cuts = self.directions(name, set(self.deployment.nodes_of()) - nodes)
+        how, cuts = self.directions(name, set(self.deployment.machines) - nodes)
         self.begin(Fault("isolate", f"isolate {name} {how}", nodes=nodes, cuts=cuts))
 
-    def cut(self):
-        first, second = self.rng.sample(self.deployment.voters, 2)
+    def cut(self, *regions):
+        first, second = regions or self.rng.sample(self.deployment.voters, 2)
         how, cuts = self.directions(first, self.deployment.nodes_of(second))
         self.begin(Fault("cut", f"cut {first} from {second} {how}", cuts=cuts))
 
@@ -116,8 +141,8 @@ class Nemesis(Health):
             if self.is_free(region):
                 self.kill(region)
 
-    def pause(self):
-        if name := self.choose_machines():
+    def pause(self, name=None):
+        if name := name or self.choose_machines():
             self.hold("pause", name, lambda: self.deployment.resume(name))
             self.deployment.pause(name)
 
@@ -127,32 +152,63 @@ class Nemesis(Health):
                 simulator.set_disk(host, *sync_time)
         if name := self.choose_machines():
             sync_time = self.rng.choice((0.1, math.inf, math.inf))
-            self.hold("disk", name, set_disks, f": a sync takes {sync_time} s")
+            self.hold("disk", name, set_disks, f": a sync takes {sync_time} s", is_visible=sync_time > 1)
             set_disks(sync_time)
 
+    def set_clocks(self, name, offset=0):
+        for host in self.deployment.hosts(name):
+            simulator.set_clock(host, offset)
+
     def clock(self):
-        def set_clocks(offset=0):
-            for host in self.deployment.hosts(name):
-                simulator.set_clock(host, offset)
         if name := self.choose_machines():
             offset = self.rng.choice((-1, 1)) * self.rng.choice((2, 60, 1200))
-            self.hold("clock", name, set_clocks, f": off by {offset} s")
-            set_clocks(offset)
+            self.hold("clock", name, lambda: self.set_clocks(name), f": off by {offset} s", is_visible=abs(offset) > 900)
+            self.set_clocks(name, offset)
+
+    def wrong_start(self):
+        """Boots a machine once with a wrong clock. The clock is then corrected while the server runs, or during another boot."""
+        def boot(offset):
+            self.deployment.kill(name)
+            self.set_clocks(name, offset)
+            self.start(name)
+        if name := self.choose_machines():
+            offset, reboots = self.rng.choice((-30 * DAY, -3600, 3600, 3 * DAY, 400 * DAY)), self.rng.random() < 0.5
+            self.hold("wrong_start", name, lambda: boot(0) if reboots else self.set_clocks(name), f": off by {offset} s")
+            self.world.circumstances.add("was-ahead" if offset > 0 else "was-behind")
+            boot(offset)
+
+    def clone(self):
+        """Starts a copy of a running machine at another address. The original stands aside with it, so the checks do not need that node."""
+        nodes = [node for node in self.deployment.nodes_of(*self.deployment.members) if self.is_free(node)]
+        if nodes and not self.damaged:
+            node = self.rng.choice(nodes)
+            copy = self.deployment.copy_machine(node)
+            self.hold("clone", node, lambda: self.deployment.kill(copy))
+            self.world.circumstances.add("cloned")
+            self.deployment.start(copy, wait=False)
 
     # ---- an administrator ----
+
+    def patience(self):
+        """Returns the arguments with which the next administrative command is interrupted, or none."""
+        if self.n_interruptions == 0 or self.rng.random() < 0.6:
+            return {}
+        self.n_interruptions -= 1
+        self.world.circumstances.add("interrupted")
+        return {"seconds": 2 * self.rng.random()**3}
 
     def order(self):
         if nodes := self.serving_nodes():
             region = self.deployment.region_of(self.rng.choice(nodes))
             node, other = self.rng.choice(nodes), self.rng.choice(self.deployment.regions)
-            words = self.rng.choice(ORDERS).format(group=GROUP, region=region, own=self.deployment.region_of(node), other=other)
-            self.deployment.run(node, *words.split())
+            words = self.rng.choice(ORDERS).format(group=self.deployment.group, region=region, own=self.deployment.region_of(node), other=other)
+            self.deployment.run(node, *words.split(), **self.patience())
 
     # ---- lost data ----
 
-    def take_snapshot(self):
+    def take_snapshot(self, region=None):
         """No other thread runs during the copy, so it shows the disks of the region at one moment."""
-        region = self.rng.choice([region for region in self.deployment.voters if region not in self.damaged])
+        region = region or self.rng.choice([region for region in self.deployment.voters if region not in self.damaged])
         folder = self.deployment.folder / f"snapshot-{len(self.snapshots)}"
         for node in self.deployment.nodes_of(region):
             shutil.copytree(self.deployment.node_data(node), folder / node, ignore=shutil.ignore_patterns("*.sock"))
@@ -166,7 +222,7 @@ class Nemesis(Health):
             self.world.note_going_back(region, kind, repair(), is_alone=not self.reaches_a_member(region))
             self.start(region)
         if region and not self.damaged and self.is_free(region):
-            self.hold(kind, region, undo if repair else None)
+            self.hold(kind, region, undo)
             self.damaged.add(region)
             self.world.note_destruction(region)
             self.deployment.kill(region)
@@ -175,26 +231,28 @@ class Nemesis(Health):
             return True
         return False
 
-    def snapshot(self):
+    def snapshot(self, chosen=None):
         def repair():
             for node in self.deployment.nodes_of(region):
                 shutil.rmtree(self.deployment.node_data(node))
                 shutil.copytree(folder / node, self.deployment.node_data(node))
             return taken
-        region, taken, folder = self.rng.choice(self.snapshots)
-        if region not in self.deployment.voters or not self.damage("snapshot", region, repair):
+        region, taken, folder = chosen or self.rng.choice(self.snapshots)
+        is_of_this_machine = region in self.deployment.voters and taken > self.world.joined_at.get(region, 0)
+        if not is_of_this_machine or not self.damage("snapshot", region, repair):
             self.take_snapshot()
 
-    def restore(self):
+    def restore(self, region=None, moment=None):
         def repair():
             epoch = time.time() - time.monotonic()
             at = datetime.datetime.fromtimestamp(epoch + moment, datetime.timezone.utc).isoformat()
-            done = self.deployment.run(region, "backup", "restore", "--at", at)
+            source = ("--from", self.deployment.folder / "backups")
+            done = self.deployment.run(region, "backup", "restore", *source, "--at", at)
             if done.returncode != 0:  # the backups end earlier
-                done = self.deployment.run(region, "backup", "restore")
+                done = self.deployment.run(region, "backup", "restore", *source)
             return datetime.datetime.fromisoformat(re.search(r"as it was at (\S+Z)", done.stdout)[1]).timestamp() - epoch
-        region = self.choose_machines(whole_region=True)
-        moment = self.rng.choice((self.world.before_group, *(self.rng.uniform(self.world.before_group, time.monotonic()) for _ in range(3))))
+        region, first = region or self.choose_machines(whole_region=True), self.world.before_group
+        moment = moment or self.rng.choice((first, *(self.rng.uniform(first, time.monotonic()) for _ in range(3))))
         if region == self.deployment.witness:  # it has no backups
             return self.rebuild(region)
         self.damage("restore", region, repair)
@@ -206,34 +264,38 @@ class Nemesis(Health):
         region = region or self.choose_machines(whole_region=True)
         self.damage("rebuild", region, repair)
 
+    def destroy(self, regions):
+        """Takes places away for good. Their disks survive, because such a machine may be switched on again when it has been replaced."""
+        if not self.damaged and all(map(self.is_free, regions)):
+            self.world.note_loss_of(regions)
+            for region in regions:
+                self.hold("destroy", region, None)
+                self.damaged.add(region)
+                self.deployment.kill(region)
+
     def replace(self):
-        """Destroys a member for good. The world replaces it at its next check."""
-        if self.spare and (region := self.choose_machines(whole_region=True)) != self.deployment.witness:
-            self.damage("destroy", region, None)
+        """The operator deals with the loss at the next check. A deployment that was made by hand needs a spare region for that."""
+        region, deployment = self.choose_machines(whole_region=True), self.deployment
+        if region and (self.world.plan.is_installed or (set(deployment.regions) - set(deployment.members) and region != deployment.witness)):
+            self.destroy([region])
+
+    def replace_two(self):
+        """One site always survives, because a witness cannot replace the sites."""
+        survivor = self.rng.choice(self.deployment.members)
+        self.destroy([region for region in self.deployment.voters if region != survivor][-2:])
+
+    def forget_destroyed(self):
+        self.damaged -= self.destroyed_regions()
+        self.active = [fault for fault in self.active if fault.undo]
+        self.last_change = time.monotonic()
 
     def strand(self):
         """Cuts the primary off from the other sites for some writes, and then loses it. Only the witness can hand those writes over."""
-        deployment, nodes = self.deployment, self.serving_nodes()
-        shown = deployment.run(nodes[0], "failover-group", "show", GROUP, "--json") if nodes else None
-        primary = json.loads(shown.stdout).get("primary") if shown and shown.returncode == 0 else None
+        deployment, primary = self.deployment, self.find_primary()
         if primary in deployment.members and self.is_free(primary):
             forth = set(itertools.product(deployment.nodes_of(primary), deployment.nodes_of(*(set(deployment.members) - {primary}))))
             cut = Fault("cut", f"cut {primary} from the other sites", cuts=forth | {pair[::-1] for pair in forth})
             self.begin(cut)
             time.sleep(self.rng.uniform(1, 8))
-            self.rng.choice((self.kill, self.isolate, self.rebuild if deployment.n_nodes == 1 else self.kill))(primary)
+            self.rng.choice((self.kill, self.isolate, self.rebuild if len(deployment.nodes_of(primary)) == 1 else self.kill))(primary)
             self.end(cut)
-
-    def replace_destroyed_member(self):
-        (lost,), node = self.damaged, self.rng.choice(self.serving_nodes())
-        commands = [("failover-group", "update", GROUP, *change) for change in (("--add-region", self.spare[0]), ("--remove-region", lost))]
-        if self.world.plan.mode != "automatic":  # `status` advises this if the lost member was the home of the identities
-            commands.insert(0, ("region", "move-home", self.deployment.region_of(node), "--force"))
-        if any(self.deployment.run(node, *words).returncode != 0 for words in commands):
-            return False
-        self.deployment.members = [region for region in self.deployment.members if region != lost] + [self.spare.pop(0)]
-        self.active.clear()
-        self.damaged.clear()
-        self.restarted.clear()
-        self.last_change = time.monotonic()
-        return True

@@ -5,6 +5,8 @@ Each world has only some of the workloads and kinds of fault. Such worlds reach 
 import dataclasses
 import random
 
+from aims import AIMS
+
 REGIONS = ("us-east-1", "us-west-2", "eu-west-1", "ap-south-1", "sa-east-1")
 WITNESS = "eu-north-1"
 WITNESS_SEEDS = 1_000_000  # every second block of this many seeds has a witness
@@ -14,13 +16,20 @@ WORKLOADS = {"values": 1, "users": 0.75, "roles": 0.3, "shared_keys": 0.35, "loc
              "replicas": 0.25, "outside_replicas": 0.1, "adopted": 0.3}
 FAULTS = {"isolate": 0.7, "cut": 0.35, "kill": 0.5, "power_cut": 0.15, "pause": 0.25, "disk": 0.2, "clock": 0.15, "order": 0.3,
           "snapshot": 0.25, "restore": 0.15, "rebuild": 0.2, "replace": 0.12}
+# A second generator chooses from the following tables, so that their growth leaves the earlier choices of a seed as they are.
+MORE_FAULTS = {"clone": 0.1, "wrong_start": 0.12}
+INSTALLED_FAULTS = {"replace": 0.3, "replace_two": 0.2, "rebuild": 0.15}
+PAST = {"scattered": 0.5, "replicas": 0.5, "regional_keys": 0.4, "former_key": 0.3, "replica_key": 0.1, "equal_aliases": 0.08,
+        "lone_multi_region_key": 0.06, "multi_region_pair": 0.08}
+# The remainder of the seed by 8 decides whether the manual's commands build the deployment, and whether the world has an aim.
+INSTALLED_SEEDS, AIMED_SEEDS = (1, 3, 5, 7), (5, 6)
 
 
 @dataclasses.dataclass
 class Plan:
     members: list[str]
     spare: list[str]  # regions outside the group, which can have replicas or replace a member
-    nodes: int  # in each region
+    nodes: int  # in each region, or only in the first one if the deployment is installed
     mode: str  # a key of OPTIONS
     prefix: str  # the group's prefix, which is empty for the whole account
     signing_region: str
@@ -33,16 +42,61 @@ class Plan:
     widens: bool  # the administrator widens the prefix to "app" while the faults strike
     has_ambushes: bool  # faults strike a region just after it has taken something over
     witness: str | None = None
+    is_installed: bool = False  # `init`, `invite`, `join` and `protect` make the deployment
+    past: list[str] = dataclasses.field(default_factory=list)  # functions of past.py, which run before `protect`
+    aim: str | None = None  # a key of AIMS
+    interrupts: bool = False  # some administrative commands are killed
+    checks_sdk: bool = False  # a current SDK writes right after a fault has struck the healthy group
+    is_patient: bool = False  # the operator also waits for the end of a problem that only describes the last minute
+
+    @property
+    def options(self):
+        return OPTIONS[self.mode]
 
     @property
     def has_majority_acks(self):
         return self.mode != "acks-1"
 
 
+def some(shares, rng):
+    return [name for name, share in shares.items() if rng.random() < share]
+
+
+def aim_of(seed: int) -> str | None:
+    return list(AIMS)[(seed // 8 * len(AIMED_SEEDS) + seed % 2) % len(AIMS)] if seed % 8 in AIMED_SEEDS else None
+
+
 def choose(seed: int, rng: random.Random) -> Plan:
-    def some(shares):
-        return [name for name, share in shares.items() if rng.random() < share]
-    workloads, faults = some(WORKLOADS), some(FAULTS) or ["isolate"]
+    plan, more = by_hand(seed, rng), random.Random(f"more {seed}")
+    plan = dataclasses.replace(plan, checks_sdk=more.random() < 0.5, faults=plan.faults + some(MORE_FAULTS, more),
+                               interrupts=more.random() < 0.4, is_patient=more.random() < 0.04, aim=aim_of(seed))
+    needs = AIMS[plan.aim].needs if plan.aim else {}
+    if needs.get("is_installed", seed % 8 in INSTALLED_SEEDS):
+        plan = installed(plan, more)
+    return aimed(plan, needs, more) if plan.aim else plan
+
+
+def installed(plan: Plan, rng: random.Random) -> Plan:
+    members = plan.members[:2 if plan.witness else 3]
+    faults = plan.faults + some(INSTALLED_FAULTS, rng)
+    return dataclasses.replace(plan, is_installed=True, members=members, spare=[], mode="automatic", prefix="", takes_keys=True, widens=False,
+                               nodes=1 if {"restore", "rebuild"} & set(faults) else plan.nodes, faults=faults, n_steps=rng.randint(2, 7),
+                               signing_region=plan.signing_region if plan.signing_region in members else members[0],
+                               workloads=[name for name in plan.workloads if name != "outside_replicas"],
+                               past=some(PAST, rng) if rng.random() < 0.7 else [])
+
+
+def aimed(plan: Plan, needs: dict, rng: random.Random) -> Plan:
+    """An aim needs three members of one node and no fault that could keep it from its marks. Random faults follow it."""
+    members = plan.members[:2 if plan.witness else 3]
+    return dataclasses.replace(plan, **{"mode": "automatic", **needs, "faults": plan.faults + needs.get("faults", []),
+                                        "workloads": sorted({*plan.workloads, *needs.get("workloads", [])})},
+                               members=members, nodes=1, past=[], n_steps=rng.randint(0, 3),
+                               signing_region=plan.signing_region if plan.signing_region in members else members[0])
+
+
+def by_hand(seed: int, rng: random.Random) -> Plan:
+    workloads, faults = some(WORKLOADS, rng), some(FAULTS, rng) or ["isolate"]
     workloads += ["settings", "renewal"] * (seed % 6 == 1)  # no random number, so that other seeds keep their worlds
     workloads += ["former_keys"] * (seed % 3 == 2)
     has_spare = "replace" in faults or "outside_replicas" in workloads

@@ -28,6 +28,8 @@ class Result:
     trace: list[str]
     logs: list[str]
     violations: list[dict]
+    marks: list[str] = dataclasses.field(default_factory=list)  # the marks that a server has passed
+    cured: list[str] = dataclasses.field(default_factory=list)  # the kinds of finding that have ended after the operator has acted
 
     def known_faults(self):
         return {fault.name for fault in map(known.explain, self.violations) if fault}
@@ -37,9 +39,9 @@ class Result:
                 for row in self.violations if not known.explain(row)]
 
 
-def run_world(seed, processor=None):
+def run_world(seed, processor=None, binary=BUILD / "redoubt"):
     """The world gets no variable of the caller's environment, so that a seed runs alike for everybody."""
-    environment = {"REDOUBT_SEED": str(seed), "REDOUBT_BINARY": str(BUILD / "redoubt"), "PATH": "/usr/bin:/bin", "LANG": "C.UTF-8"}
+    environment = {"REDOUBT_SEED": str(seed), "REDOUBT_BINARY": str(binary), "PATH": "/usr/bin:/bin", "LANG": "C.UTF-8"}
     pinned = [] if processor is None else ["taskset", "--cpu-list", str(processor)]
     done = subprocess.run([*pinned, SIMULATE, sys.executable, "-S", HERE / "world.py", str(seed)], env=environment, stdin=subprocess.DEVNULL,
                           capture_output=True, text=True)
@@ -50,7 +52,7 @@ def run_world(seed, processor=None):
     return Result(seed, **json.loads(done.stdout))
 
 
-def run_worlds(seeds):
+def run_worlds(seeds, binary=BUILD / "redoubt"):
     """Yields the results in the order of the seeds. A simulation stays on its processor, so each gets one of its own."""
     free = queue.SimpleQueue()
     for processor in os.sched_getaffinity(0):
@@ -59,7 +61,7 @@ def run_worlds(seeds):
     def run(seed):
         processor = free.get()
         try:
-            return run_world(seed, processor)
+            return run_world(seed, processor, binary)
         finally:
             free.put(processor)
     with concurrent.futures.ThreadPoolExecutor(free.qsize()) as pool:

@@ -5,7 +5,6 @@ import time
 
 from cluster import ACCOUNT
 from facts import ALLOWED, CANARY, MISSING, REFUSED, Abandoned, Access, Fact, Secret, policy, token
-from groups import GROUP
 
 READ = policy("Allow", "secretsmanager:GetSecretValue")
 DENY = policy("Deny", "*")
@@ -32,7 +31,8 @@ def values(world, **members):
     secret = Secret(world, new_name("app/value")).create(**members)
     is_settled = secret.n_tries == 1  # a try without an answer may still arrive, and create a deleted secret again
     rewrite(world, secret, 12)
-    action, members = world.rng.choice((("TagResource", {"Tags": [{"Key": "team", "Value": "blue"}]}), ("UpdateSecret", {"Description": "changed"}),
+    action, members = world.rng.choice((("TagResource", {"Tags": [{"Key": "team", "Value": "blue"}]}),
+                                        ("UpdateSecret", {"Description": "changed", "ClientRequestToken": token()}),
                                         ("PutResourcePolicy", {"ResourcePolicy": DESCRIBE}),
                                         ("UpdateSecretVersionStage", {"VersionStage": "tested", "MoveToVersionId": secret.version})))
     secret.call(action, SecretId=secret.id, **members)
@@ -59,7 +59,7 @@ def adopted(world):
 
 def replicas(world):
     """Uses a secret outside the group. It has AWS's weaker promises, so it only adds load and crosses the group's paths."""
-    if not world.plan.prefix:
+    if not world.plan.prefix or world.operator.is_repairing:  # each round causes a problem for a while
         raise Abandoned
     name, (primary, *others) = new_name("other/replicated"), world.rng.sample(world.plan.members, min(3, len(world.plan.members)))
     client = world.client.but(region=primary)
@@ -80,7 +80,7 @@ def widening(world):
     node = world.balancer.choose()
     if node is None or not world.plan.has_majority_acks:
         raise Abandoned
-    if world.deployment.run(node, "failover-group", "update", GROUP, "--prefix", "app").returncode == 0:
+    if world.deployment.run(node, "failover-group", "update", world.deployment.group, "--prefix", "app").returncode == 0:
         while True:
             rewrite(world, Secret(world, new_name("apple")).create(), 12)
 
@@ -161,6 +161,7 @@ def shared_keys(world):
                         TargetKeyId=create_key(world, secret, region))
             world.last_key_time = time.monotonic()
     else:
+        world.circumstances.add("multi-region-key")
         key = create_key(world, secret, home, MultiRegion=True)
         for region in [region for region in world.deployment.regions if region != home]:
             secret.call("kms:ReplicateKey", done_if=["AlreadyExistsException"], KeyId=key, ReplicaRegion=region)
@@ -274,7 +275,7 @@ def former_keys(world):
     secret.create(KmsKeyId=create_key(world, secret, world.plan.signing_region))
     secret.put()
     secret.put()
-    secret.call("UpdateSecret", SecretId=secret.id, KmsKeyId="alias/aws/secretsmanager")
+    secret.call("UpdateSecret", SecretId=secret.id, KmsKeyId="alias/aws/secretsmanager", ClientRequestToken=token())
     FirstVersion(world, secret)
     rewrite(world, secret, 12)
 
@@ -361,10 +362,12 @@ class Certificates(Fact):
     """Whether a node has renewed a certificate that is about to expire."""
 
     subject, is_read_at_once = "identity", False
+    nodes = ()  # the nodes whose certificates were shortened
 
     def observe(self, client):
         path = self.world.deployment.node_data(client.via) / "renewed-node.pem"
-        return "renewed" if path.exists() else "expiring", self.world.deployment.region_of(client.via)
+        is_new = self.nodes and client.via not in self.nodes
+        return "renewed" if path.exists() or is_new else "expiring", self.world.deployment.region_of(client.via)
 
 
 def renewal(world):
@@ -372,6 +375,7 @@ def renewal(world):
     rest(world, 15)
     certificates = Certificates(world, "certificates", "expiring")
     world.deployment.shorten_certificates(100)
+    certificates.nodes = world.deployment.nodes_of()
     certificates.states.append("renewed")
     certificates.acknowledged = 1
     while True:

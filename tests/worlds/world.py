@@ -13,16 +13,21 @@ import traceback
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 
 import checks  # noqa: E402
-import groups  # noqa: E402
+import marks  # noqa: E402
+import past  # noqa: E402
 import plan  # noqa: E402
 import simulator  # noqa: E402
 import workloads  # noqa: E402
+from access import AccessTable  # noqa: E402
+from aims import AIMS  # noqa: E402
 from client import Balancer, Client  # noqa: E402
 from deployment import Deployment  # noqa: E402
 from facts import CANARY, REFUSED, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
 from functions import Functions  # noqa: E402
 from health import RECOVERY_SECONDS  # noqa: E402
+from installation import Installation  # noqa: E402
 from nemesis import Nemesis  # noqa: E402
+from operator_on_duty import Operator  # noqa: E402
 
 # Python reads the clock while it loads modules, and more often if their cached code is stale. Every world therefore begins at this monotonic time.
 # Any time would do, but another one changes the trace of every seed.
@@ -44,12 +49,15 @@ class World:
         self.lines, self.violations, self.facts, self.circumstances = [], [], [], {self.plan.mode, *["witness"] * bool(self.plan.witness)}
         self.writes = []  # the name of each acknowledged new value, with the times at which its write began and ended
         self.last_key_time = self.calm_since = None
+        self.lost, self.joined_at = set(), {}  # the regions that were lost for good; the time at which each later machine has joined
+        self.is_degraded = False  # the group has lost its majority for good, and promises less until the operator has protected it again
         self.trace(str(self.plan))
         self.functions = Functions().open(poll_interval=3600)
-        self.deployment = Deployment(self.plan, self.trace, self.functions.url)
+        self.deployment = (Installation if self.plan.is_installed else Deployment)(self.plan, self.trace, self.functions.url)
         self.balancer = Balancer(self.deployment)
         self.client = Client(self.balancer, self.deployment.access_key, self.deployment.secret_key, self.plan.signing_region)
-        self.nemesis = Nemesis(self)
+        self.nemesis, self.operator, self.access = Nemesis(self), Operator(self), AccessTable(self)
+        self.circumstances.update(["installed"] * self.plan.is_installed, self.plan.past, {"outside_replicas"}.intersection(self.plan.workloads))
 
     # ---- findings ----
 
@@ -63,6 +71,7 @@ class World:
         present = {"restarted": nemesis.restarted, "impaired": nemesis.active,
                    "signing-region-removed": signing_region not in self.deployment.members,
                    "signing-region-away": signing_region not in map(self.deployment.region_of, nemesis.serving_nodes()),
+                   "new-site-waits": any(region not in self.deployment.voters for region in self.joined_at.keys() - self.lost),
                    "home-moved": any("directory.move" in line for _, line in self.deployment.logs())}
         return {*self.circumstances, *(f"during-{fault.kind}" for fault in nemesis.active), *(word for word, is_true in present.items() if is_true)}
 
@@ -85,10 +94,28 @@ class World:
             if fact.acknowledged_by in self.deployment.nodes_of(region) and fact.verified < fact.acknowledged:
                 fact.is_retired = True
 
+    def note_loss_of(self, regions):
+        """If a majority is lost, only the changes that the remaining site has shown are sure to stay."""
+        self.lost.update(region for region in regions if region != self.plan.witness)
+        self.circumstances.update("witness-lost" if region == self.plan.witness else "site-lost" for region in regions)
+        for region in regions:
+            self.note_destruction(region)
+        if len(regions) > 1:
+            self.is_degraded = True
+            self.circumstances.add("two-lost")
+            survivors = set(self.deployment.members) - set(regions)
+            for fact in self.facts:
+                shown = min(fact.witnesses.get(region, 0) for region in survivors)
+                fact.is_retired |= not fact.is_read_at_once or shown < max(1, len(fact.states) - 1)
+
     def note_going_back(self, region, how, moment, is_alone):
         if region == self.plan.witness:
             return  # no known fault may explain what follows from this
         self.circumstances.add(how)
+        if region == self.plan.members[0] and how == "rebuild":
+            self.circumstances.add("first-site-emptied")
+        if any(moment < joined for other, joined in self.joined_at.items() if other != region):
+            self.circumstances.add("before-new-site")
         if moment <= self.before_group:
             self.circumstances.add("before-group")
         if moment <= self.before_group and is_alone:
@@ -99,10 +126,13 @@ class World:
     def is_calm_since(self, moment):
         return self.calm_since is not None and self.calm_since <= moment
 
+    def has_majority_acks(self):
+        return self.plan.has_majority_acks and not self.is_degraded
+
     def promised(self, fact):
         """Returns the oldest state of a fact that the group's mode allows a current member to show."""
         is_safe = self.plan.mode == "automatic" if fact.subject == "identity" else self.plan.has_majority_acks
-        return fact.acknowledged if is_safe and not (fact.spreads_late and self.nemesis.active) else fact.verified
+        return fact.acknowledged if is_safe and not self.is_degraded and not (fact.spreads_late and self.nemesis.active) else fact.verified
 
     # ---- the course of a world ----
 
@@ -118,11 +148,26 @@ class World:
                     return
         threading.Thread(target=repeat, daemon=True).start()
 
+    def balance(self, node):
+        self.balancer.nodes.append(node)
+        self.spawn(self.balancer.check, node)
+        self.spawn(lambda: checks.check_serving(self, node) if hasattr(self, "reader") else time.sleep(1))
+
+    def protect(self):
+        """The manual gives the command. Whatever it leaves undone, the operator learns from `status`."""
+        self.access.create_callers()
+        for name in ("home", *self.plan.past):
+            getattr(past, name)(self)
+        self.access.take()
+        self.access.announcements = self.deployment.run(self.deployment.members[0], "protect", **self.nemesis.patience()).stdout
+        self.operator.repair()
+        self.access.compare("protect")
+
     def set_up(self):
         deployment = self.deployment
-        deployment.start()
-        for node in deployment.nodes_of(*deployment.regions):
-            self.spawn(self.balancer.check, node)
+        deployment.set_up()
+        for node in deployment.nodes_of(*deployment.members):
+            self.balance(node)
         time.sleep(3 if "restore" in self.plan.faults else 1)  # the regions take their first backups
         if "adopted" in self.plan.workloads:
             others = [{"Region": region} for region in deployment.members[1:]]
@@ -133,13 +178,14 @@ class World:
             self.nemesis.take_snapshot()
             self.before_group = time.monotonic()
         time.sleep(0.1)
-        groups.command(deployment, deployment.members[0], "failover-group", "create", groups.GROUP, "--regions", ",".join(deployment.members),
-                       *(["--prefix", self.plan.prefix] if self.plan.prefix else []), *plan.OPTIONS[self.plan.mode],
-                       "--take-keys" if self.plan.takes_keys else "--no-take-keys", *(["--witness", self.plan.witness] if self.plan.witness else []))
+        if self.plan.is_installed:
+            self.protect()
+        else:
+            deployment.create_group()
         reader = workloads.create_user(self, "reader")
         reader.call("CreateSecret", Name=CANARY, SecretString=VALUE_MARK, ClientRequestToken=token())
         reader.call("iam:PutUserPolicy", UserName="reader", PolicyName="assume", PolicyDocument=workloads.policy("Allow", "sts:AssumeRole"))
-        self.reader, self.reader_credentials = self.client.but(**reader.credentials), reader.credentials
+        self.reader_credentials, self.reader = reader.credentials, self.client.but(**reader.credentials)
         if "snapshot" in self.plan.faults:
             self.nemesis.take_snapshot()
         for name in self.plan.workloads:
@@ -150,50 +196,66 @@ class World:
         self.spawn(checks.check_lag, self)
         self.nemesis.last_change = time.monotonic()
         self.check()
-        time.sleep(self.nemesis_rng.uniform(0, 6))
+        time.sleep(self.nemesis_rng.uniform(0, 3))
 
     def check(self):
         nemesis = self.nemesis
         checks.check_processes(self)
-        if not checks.check_all(self):
-            return
-        if nemesis.is_whole():
-            if checks.check_recovery(self):
-                nemesis.damaged.clear()
-                self.calm_since = time.monotonic() if not nemesis.active else None
-        elif nemesis.active == [fault for fault in nemesis.active if fault.undo is None]:
-            if not nemesis.replace_destroyed_member():
-                self.report("replacement", "the commands that replace a lost member have failed")
-                raise checks.End
+        is_fine = checks.check_all(self)
+        if nemesis.active and not any(fault.undo for fault in nemesis.active):
+            self.repair()
+        elif is_fine and nemesis.is_whole() and checks.check_recovery(self):
+            nemesis.damaged.clear()
+            self.calm_since = time.monotonic() if not nemesis.active else None
+
+    def repair(self):
+        """The operator ends the faults that `status` shows. The others end afterwards."""
+        self.operator.repair()
+        self.nemesis.heal()
+        self.check()
+        self.access.compare("repair")
+
+    def step(self):
+        primary = self.nemesis.find_primary() if self.calm_since is not None and self.plan.checks_sdk else None
+        self.calm_since = None
+        self.nemesis.step()
+        if primary and self.plan.has_majority_acks:
+            checks.check_sdk(self, primary)
+        if self.plan.has_ambushes:
+            self.nemesis.ambush()
+        pause = self.nemesis_rng.choices(("short", "long", "check"), (2, 4, 4))[0]
+        share = self.nemesis_rng.random()  # most long pauses outlast a failover, and few outlast the longest timeouts
+        time.sleep({"short": share, "long": 3 * share + 17 * share**6, "check": 3 * share}[pause])
+        if pause == "check":
             self.check()
+
+    def strike_aim(self):
+        """The members try to take over in their order, so the primary's place in that order matters."""
+        primary, *others = self.nemesis_rng.sample(self.deployment.members, len(self.deployment.members))
+        self.deployment.run(primary, "switchover", "--to", primary)
+        if self.nemesis.find_primary() == primary:
+            AIMS[self.plan.aim].strike(self, primary, *others, *[self.plan.witness] * bool(self.plan.witness))
 
     def run(self):
         self.set_up()
+        if self.plan.aim:
+            self.strike_aim()
         for _ in range(self.plan.n_steps):
-            self.calm_since = None
-            self.nemesis.step()
-            if self.plan.has_ambushes:
-                self.nemesis.ambush()
-            pause = self.nemesis_rng.choices(("short", "long", "check"), (2, 4, 4))[0]
-            time.sleep(self.nemesis_rng.uniform(0, {"short": 1, "long": 20, "check": 3}[pause]))
-            if pause == "check":
-                self.check()
-        self.nemesis.heal()
-        self.check()
+            self.step()
+        self.repair()
         if self.calm_since is not None and self.plan.has_majority_acks:
             self.lose_the_primary()
         checks.check_logs(self)
 
     def lose_the_primary(self):
         """Whatever has happened to a group, it must tolerate the next loss once it is healthy again."""
-        time.sleep(2)
-        checks.until(time.monotonic() + RECOVERY_SECONDS, lambda: not self.deployment.lagging_members(self.deployment.members[0], groups.GROUP))
-        self.calm_since = None
+        deployment = self.deployment
+        checks.until(time.monotonic() + RECOVERY_SECONDS, lambda: not deployment.lagging_members(deployment.members[0], deployment.group))
         self.nemesis.restarted.clear()
-        self.nemesis.kill(groups.show(self.deployment, self.deployment.members[0])["primary"])
-        self.nemesis.last_change = time.monotonic()
+        self.nemesis.kill(self.nemesis.find_primary())
         self.trace("CHECK after the last loss")
-        checks.check_service(self, self.nemesis.serving_nodes())
+        if checks.check_service(self, self.nemesis.serving_nodes()):
+            self.access.compare("failover")
 
 
 def main():
@@ -208,6 +270,7 @@ def main():
     except Exception:
         world.report("error", traceback.format_exc())
     result = {"seconds": time.monotonic() - began, "fingerprint": simulator.fingerprint(), "trace": world.lines,
+              "marks": [name for name, (count, _) in marks.read(marks.NAMES).items() if count > 0], "cured": sorted(world.operator.cured),
               "violations": [dataclasses.asdict(violation) for violation in world.violations],
               "logs": [line.replace(" ", f" {node}: ", 1) for node, line in world.deployment.logs()]}
     print(json.dumps(result), flush=True)

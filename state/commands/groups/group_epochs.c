@@ -1,5 +1,6 @@
 #include "state/commands/groups/group_epochs.h"
 
+#include "base/mark.h"
 #include "state/commands/groups/group_takeovers.h"
 #include "state/commands/identities/identity_group.h"
 #include "state/commands/identities/identity_transfer.h"
@@ -59,6 +60,7 @@ static void stop_leading(struct group_work *work) {
     if (group_is_led_by(group, work->context->region) && !group->is_settling) {
         FIELD_SET(work->log, complete, state_group_head(work->txn, group->id));
     }
+    MARK_IF(group->handover != NULL, SWITCHOVER_INTERRUPTED);
     FIELD_SET(group, is_settling, false);
     if (group->handover != NULL && !group->handover->is_fenced) {
         group_end_handover(work, "The primary region restarted or was replaced.");
@@ -91,6 +93,10 @@ static void seek_next_round(struct group_work *work) {
 void group_restart(struct group_work *work, bool is_restored) {
     const bool is_trusted = !is_restored && group_trusts_restarts(work);
 
+    MARK_IF(group_is_sought_by(work->group, work->context->region) &&
+                work->log->cause != REDOUBT__GROUP_CAUSE__GROUP_CAUSE_RESTART,
+            CANDIDATE_RESTARTS);
+    MARK_IF(is_restored, RESTORE_NOTED);
     stop_leading(work);
     FIELD_SET(work->group, is_confirmed, false);
     FIELD_SET(work->log, life, work->context->revisions);
@@ -155,10 +161,14 @@ void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
     if (group_epoch_compare(epoch, work->group->promised) <= 0) {
         return;
     }
+    MARK_IF(group_is_sought_by(work->group, work->context->region) &&
+                strcmp(epoch->region, work->context->region) != 0,
+            CANDIDATE_OUTBID);
     stop_leading(work);
     group_epoch_set(&work->group->promised, epoch);
     if (strcmp(epoch->region, work->context->region) == 0 &&
         epoch->life != work->context->revisions) {
+        MARK(CANDIDACY_FORGOTTEN);
         work->log->is_recovering |= group_trusts_restarts(work); /* it has forgotten a candidacy */
         seek_next_round(work);
     }
@@ -166,6 +176,7 @@ void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
 }
 
 void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch, Redoubt__GroupCause cause) {
+    MARK(CANDIDACY_BEGINS);
     note_cause(work, cause);
     FIELD_SET(&epoch, life, work->context->revisions);
     FIELD_SET(&epoch, term, work->log->term);
@@ -270,6 +281,7 @@ static void abandon_history(struct group_work *work, uint64_t common) {
             log->history = NULL;
             log->n_history = 0;
         }
+        MARK(LOG_REWOUND);
         FIELD_SET(group, rewind_to, common);
     }
     history_free(&log->history, &log->n_history);
@@ -415,6 +427,9 @@ void group_take_over(struct group_work *work) {
     Redoubt__GroupLog *log = work->log;
     const uint64_t whole = group_whole(log);
 
+    MARK_IF(strcmp(group->epoch->region, work->context->region) != 0, TAKEOVER);
+    MARK_IF(group->config->acks_majority && log->is_forced, TAKEOVER_FORCED);
+    MARK_IF(log->pending > 0, TAKEOVER_WITH_PENDING);
     group_takeover_note(work);
     branch_off(work, whole);
     FIELD_SET(log, complete, whole);
@@ -505,6 +520,11 @@ static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupL
     const bool has_all = pulled == group_count_voters(group->config) &&
                          !(lacks_joining && group_log_has_level_12(log));
 
+    MARK_IF(!has_all && votes < pulled && votes < group_majority(group->config) &&
+                pulled >= group_majority(group->config),
+            RESTORED_VOTE_IGNORED);
+    MARK_IF(!has_all && log->is_recovering && votes >= group_majority(group->config),
+            RESTORED_CANDIDATE_WAITS);
     return group_is_recovering(group, log) ? has_all && group_is_answered_by_all(log)
                                            : has_all || votes >= group_majority(group->config);
 }

@@ -1,5 +1,6 @@
 /* GROUP_RECEIVE and GROUP_ANSWERED: the two ends of a message between members of a failover group.
  * See replication/GROUPS.md. */
+#include "base/mark.h"
 #include "state/commands/apply.h"
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_items.h"
@@ -79,6 +80,7 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
     }
     if (group->config->is_deleted ||
         group_find_participant(group->config, work->context->region) == NULL) {
+        MARK_IF(!group->config->is_deleted, REMOVED_MEMBER_LEAVES);
         group_leave(work);
     }
 }
@@ -104,6 +106,7 @@ static void peer_update(const struct group_work *work, Redoubt__GroupPeer *peer,
     }
     /* A restored member sends from an older log, in which the candidate's cursor is not valid. */
     if (peer->life != former.life && group_is_sought_by(work->group, work->context->region)) {
+        MARK_IF(former.life != 0, SENDER_RESTARTS);
         FIELD_SET(peer, received, group_whole(work->log));
         text_set(&peer->suspects_received, NULL);
         peer->is_pulled = peer->is_pulled && !group_trusts_restarts(work);

@@ -1,5 +1,6 @@
 #include "state/commands/groups/group_items.h"
 
+#include "base/mark.h"
 #include "state/commands/account_links.h"
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_epochs.h"
@@ -203,6 +204,7 @@ static Redoubt__Verdict keep_conflict(const struct arrival *arrival) {
     if (*arrival->kept_bytes >= LIMIT_OVERWRITTEN_BATCH_BYTES) {
         return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
     }
+    MARK(CONFLICT_KEPT);
     deleted.name = arrival->item->name;
     deleted.suffix = arrival->item->suffix;
     *arrival->kept_bytes +=
@@ -395,6 +397,7 @@ static bool outranks_local(const struct arrival *arrival, uint64_t own) {
     mine.epoch = own != 0 ? epoch_of_stamp(log->history, log->n_history, own) : NULL;
     theirs.stamp = arrival->item->generation;
     theirs.epoch = epoch_of_stamp(log->history, log->n_history, theirs.stamp);
+    MARK(BALLOTS_COMPARED);
     return group_ballot_compare(brings_suspect(arrival) ? arrival->item->ballot : &theirs,
                                 is_suspect(arrival) ? arrival->pending->ballot : &mine) > 0;
 }
@@ -419,6 +422,9 @@ static bool group_apply_item(const struct arrival *arrival) {
         return true; /* the item was overtaken */
     }
     if (own == 0 || stamp > own || needs_ballots) {
+        MARK_IF(!is_from_primary &&
+                    group_find_witness(work->group->config, arrival->sender->region) != NULL,
+                WITNESS_HANDS_OVER);
         verdict = item->has_verdict                                   ? item->verdict
                   : config_is_sealed(work->group->config)             ? take_sealed(arrival)
                   : work_is_of_identities(work)                       ? take_identities(arrival)

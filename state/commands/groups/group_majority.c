@@ -1,5 +1,6 @@
 #include "state/commands/groups/group_majority.h"
 
+#include "base/mark.h"
 #include "state/commands/apply.h"
 #include "state/commands/groups/group_adoption.h"
 #include "state/commands/groups/group_changes.h"
@@ -124,6 +125,7 @@ void group_confirm_removal(struct group_work *work) {
         votes += group_peer_confirms_config(work->group, work->log->peers[i]) ? 1 : 0;
     }
     if (config->removing != NULL && votes >= group_majority(config)) {
+        MARK(VOTER_REMOVED);
         text_set(&config->removing, NULL);
         FIELD_SET(config, version, config->version + 1);
     }
@@ -187,6 +189,7 @@ static uint64_t stamp_to_confirm(struct txn *txn, const struct apply_context *co
     if (secret != NULL && secret->group == NULL) {
         group_adopt_secret(txn, context, group, secret);
     } else if (stamp != 0 && needs_new_stamp(group, log, stamp)) {
+        MARK(STATE_RESTAMPED);
         restamp(txn, context, group, stamp, secret);
     } else {
         return stamp;

@@ -1,5 +1,6 @@
 /* GROUP_ORDER: an administrator's decision about a failover group. The command records the
  * decision, and the members then carry it out. See replication/GROUPS.md. */
+#include "base/mark.h"
 #include "state/commands/apply.h"
 #include "state/commands/directory_inner.h"
 #include "state/commands/groups/group_epochs.h"
@@ -222,6 +223,7 @@ static void group_switchover(struct group_work *work, const char *region, Redoub
         refuse_joining(group, region, result);
     } else if (strcmp(region, work->context->region) != 0) {
         const Redoubt__GroupEpoch epoch = next_epoch(work, region);
+        MARK(SWITCHOVER_BEGINS);
         group->handover = message_new(&redoubt__group_handover__descriptor);
         group_epoch_set(&group->handover->epoch, &epoch);
         FIELD_SET(group->handover, deadline_ms, work->context->now_ms + LIMIT_GROUP_HANDOVER_MS);

@@ -1,5 +1,6 @@
 #include "state/commands/groups/group_recovery.h"
 
+#include "base/mark.h"
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_replicas.h"
@@ -35,6 +36,7 @@ static bool has_lost(struct txn *txn, const Redoubt__GroupMoment *moment) {
 void group_hear_seen(struct group_work *work, const Redoubt__GroupMoment *seen) {
     if (group_trusts_restarts(work) && !work->group->is_confirmed &&
         (seen == NULL || (seen->has_life && has_lost(work->txn, seen)))) {
+        MARK_IF(!work->log->is_recovering && seen != NULL, ROLLBACK_NOTICED);
         work->log->is_recovering = true;
     }
 }
@@ -42,6 +44,7 @@ void group_hear_seen(struct group_work *work, const Redoubt__GroupMoment *seen) 
 /* --- Voters that have lost the group --- */
 
 void group_return(struct group_work *work) {
+    MARK(VOTER_RETURNS);
     FIELD_SET(work->group, is_returning, true);
     group_raise_log(work);
     group_restart(work, true);
@@ -58,6 +61,7 @@ void group_suspect_secret(struct group_work *work, Redoubt__Secret *secret) {
     struct view_links links = secret_links(work->txn, account, secret);
     struct apply_context in_group = *work->context;
 
+    MARK(SECRET_PREDATES_GROUP);
     for (size_t i = 0; i < links.n; i++) {
         group_drop_link(work->txn, account, secret, links.items[i]);
     }
@@ -83,6 +87,7 @@ void group_yield(struct group_work *work, const Redoubt__GroupPeer *peer) {
         group_is_sought_by(work->group, work->context->region) &&
         group_peer_is_voter(work->group, peer) && peer->failed == 0 &&
         group_find_member(work->group->config, peer->region) != NULL) {
+        MARK(CANDIDACY_YIELDED);
         text_set(&log->heir, peer->region);
     }
 }

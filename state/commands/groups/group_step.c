@@ -1,5 +1,6 @@
 #include "state/commands/groups/group_step.h"
 
+#include "base/mark.h"
 #include "state/commands/apply.h"
 #include "state/commands/groups/group_adoption.h"
 #include "state/commands/groups/group_changes.h"
@@ -97,6 +98,7 @@ static void group_rewind(struct group_work *work) {
         group_pending_suspect(work, chunk.rows[i].name, ballot.epoch != NULL ? &ballot : NULL);
     }
     if (chunk.n > 0 && work_is_of_identities(work)) {
+        MARK(IDENTITIES_REWOUND);
         identities_rewind(work);
     }
     if (chunk.n < LIMIT_GROUP_STEP) {
@@ -111,6 +113,7 @@ static void keep_suspect(struct group_work *work, const char *name) {
     const bool is_deleted = secret == NULL || secret->group == NULL;
     Redoubt__GroupChange change = group_change_of(name, work->context->now_ms, is_deleted);
 
+    MARK(SUSPECT_STATE_KEPT);
     change.has_is_contested = change.is_contested = is_deleted;
     if (!is_deleted) {
         group_unstamp_versions(secret);

@@ -21,6 +21,23 @@ EXPORT void simulator_set_disk(unsigned host, uint64_t sync_time) {
     find_host(host)->sync_time = sync_time;
 }
 
+static struct mark *find_mark(unsigned number) {
+    if (number >= MARKS_MAX) {
+        die("the simulator supports only %d marks", MARKS_MAX);
+    }
+    return &sim->marks[number];
+}
+
+/* The product calls this function (base/mark.h). */
+EXPORT void simulator_count_mark(unsigned number) {
+    find_mark(number)->count++;
+    find_mark(number)->host = own_process()->host;
+}
+
+EXPORT const struct mark *simulator_read_mark(unsigned number) {
+    return find_mark(number);
+}
+
 EXPORT uint64_t simulator_fingerprint(void) {
     const uint64_t fingerprint = sim->fingerprint;
 
