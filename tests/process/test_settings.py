@@ -128,10 +128,12 @@ def test_a_bad_value_is_refused_and_nothing_is_stored(running, word, message):
     assert not any("hunter2" in json.dumps(record) for record in records(running))
 
 
-def test_an_at_sign_is_stored_as_the_refusal_advises(cluster):
-    assert "%40" in groups.run(cluster, EAST, "config", "set", "audit.http=https://127.0.0.1:1/for/a@b").stderr
-    groups.command(cluster, EAST, "config", "set", "audit.http=https://127.0.0.1:1/for/a%40b")
-    assert [row["value"] for row in groups.command(cluster, EAST, "config", "list")["settings"]] == ["https://127.0.0.1:1/for/a%40b"]
+def test_an_at_sign_is_stored_as_the_refusal_advises():
+    """This case has a region of its own, because `status` reports the failing sink for a minute."""
+    with Cluster([EAST]) as cluster:
+        assert "%40" in groups.run(cluster.start(), EAST, "config", "set", "audit.http=https://127.0.0.1:1/for/a@b").stderr
+        groups.command(cluster, EAST, "config", "set", "audit.http=https://127.0.0.1:1/for/a%40b")
+        assert [row["value"] for row in groups.command(cluster, EAST, "config", "list")["settings"]] == ["https://127.0.0.1:1/for/a%40b"]
 
 
 def test_a_change_equals_root_and_is_recorded_with_its_values(cluster):
