@@ -5,6 +5,7 @@
 #include "api/health.h"
 #include "api/node_trust.h"
 #include "api/peer_status.h"
+#include "api/protocol/cure.h"
 #include "api/protocol/error_body.h"
 #include "api/protocol/rest.h"
 #include "api/protocol/xml_reply.h"
@@ -236,6 +237,7 @@ static void send_error(struct request *request, struct exchange *exchange) {
     /* AWS's error names do not show whether a change may have happened, so add Redoubt's own. */
     if (request_is_administration(request) && !request->body.failed) {
         request->body.len--; /* the closing brace */
+        cure_write_advice(&request->body, &request->err.advice);
         buf_printf(&request->body, ",\"error\":\"%s\"}", admin_error_name(request->code));
     }
     if (has_lost_region(request) && !aws_service_speaks_xml(service) && !request->body.failed) {

@@ -30,9 +30,13 @@ def findings(cluster, at, lists=cures.LISTS):
     return [finding for name in lists for finding in report[name]] if report else [{"kind": "no status", "region": at}]
 
 
-def run(cluster, node, words, text=""):
-    config = [] if words[:2] == ["region", "cert"] else ["--config", cluster.config(node)]
-    done = subprocess.run([BINARY, *words, *config], input=text, capture_output=True, text=True, timeout=300, env=os.environ | cures.JSON_ERRORS)
+def run(cluster, node, words, text="", is_signed=False):
+    """With `is_signed`, the command goes to the node's API instead of its socket. `invite` runs only on a node."""
+    config, env = [] if words[:2] == ["region", "cert"] else ["--config", cluster.config(node)], os.environ
+    if is_signed and words[0] != "invite":
+        endpoints = dict.fromkeys(("AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_SECRETS_MANAGER"), cluster.endpoint(node))
+        config, env = [], cluster.environment() | endpoints | {"AWS_REGION": cluster.region_of(node)}
+    done = subprocess.run([BINARY, *words, *config], input=text, capture_output=True, text=True, timeout=300, env=env | cures.JSON_ERRORS)
     print(f"{node}$ redoubt {' '.join(words)}\n{done.stdout}{done.stderr}")
     return done
 

@@ -1,4 +1,5 @@
 """The cures of refusals. Each test types a command that is refused, and overcome() then does only what the refusals say."""
+import functools
 import json
 import re
 import subprocess
@@ -18,6 +19,12 @@ from test_cures_groups import MAJORITY, NAME, SPARE, some_regions, write  # noqa
 
 pytestmark = [pytest.mark.simulated, pytest.mark.only_simulated, pytest.mark.usefixtures("fresh_hosts")]
 UPDATE, TENANT = ("failover-group", "update", GROUP), "444455556666"
+
+
+@pytest.fixture(autouse=True, params=[False, True], ids=["socket", "signed"])
+def each_protocol(request, monkeypatch):
+    """The socket and the API write their errors in different formats, and both must have the cure."""
+    monkeypatch.setattr("cure_tests.run", functools.partial(run, is_signed=request.param))
 
 
 def test_the_primary_is_removed(start):
