@@ -24,7 +24,7 @@ enum {
     CONTACTS_MS = 250,      /* interval for checking whether a region was restored */
     TOLD = 100,             /* at most this many differences per round are logged */
     REQUEST_MS = 1000,      /* minimum time between rounds that `redoubt status` requests */
-    REQUEST_REST = 10,      /* REQUEST_MS is extended by this many times the last round's time */
+    REQUEST_REST = 10,      /* REQUEST_MS is extended by this many times a round's usual time */
 };
 
 /* The current or next round with one region. All times are monotonic. */
@@ -32,6 +32,7 @@ struct round {
     char region[LIMIT_REGION_NAME + 1];
     struct name_place after; /* cursor; "": start of the round */
     uint64_t began_ms;
+    uint64_t took_ms;  /* the duration of the last complete round */
     uint64_t due_ms;   /* when the next range is compared */
     uint64_t again_ms; /* current retry delay; 0 after a success */
     unsigned n_found;
@@ -225,7 +226,9 @@ static void round_end(struct anti_entropy *anti_entropy, struct round *round) {
     round->has_result = true;
     round->has_open = round->n_open > 0;
     round->is_repeat = false;
-    round->request_from_ms = now + REQUEST_MS + (now - round->began_ms) * REQUEST_REST;
+    round->request_from_ms =
+        now + REQUEST_MS +
+        job_usual_duration(&round->took_ms, now - round->began_ms) * REQUEST_REST;
     round->after = (struct name_place){.name = ""};
     round->n_found = 0;
     round->n_open = 0;

@@ -60,7 +60,7 @@ static void set_metrics(const struct backlog *backlog, int64_t now_ms) {
 
 void backlog_job(struct job *job, void *board) {
     struct backlog backlog;
-    uint64_t rest_ms;
+    uint64_t rest_ms, took_ms = 0;
 
     do {
         const uint64_t began_ms = job_now_ms(job);
@@ -72,7 +72,7 @@ void backlog_job(struct job *job, void *board) {
         } else if (job_may_continue(job)) {
             LOG_WARN("backlog.look", F_STR("reason", "the outbox cannot be read"));
         }
-        rest_ms = (job_now_ms(job) - began_ms) * LIMIT_BACKLOG_REST;
+        rest_ms = job_usual_duration(&took_ms, job_now_ms(job) - began_ms) * LIMIT_BACKLOG_REST;
     } while (job_sleep(job, rest_ms < LIMIT_BACKLOG_MS ? LIMIT_BACKLOG_MS : rest_ms));
     metric_unset(METRIC_SHIP_LAG);
     metric_unset(METRIC_SHIP_WAITING);

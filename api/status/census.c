@@ -25,7 +25,7 @@ enum {
     ROUND_MS = 15 * 1000, /* minimum pause between scans; a typical scrape interval */
     ROUND_REST = 200,     /* pause for 200 times a scan's duration, to use 0.5% of a core */
     CHEAP_MS = 100,       /* after a scan faster than this, a refresh may start at once */
-    REFRESH_REST = 20,    /* after a slower scan, a refresh waits 20 times its duration */
+    REFRESH_REST = 20,    /* after two slower scans, a refresh waits 20 times their duration */
     /* The results expire if the job begins no turn for STALE_MS plus STALE_SCANS times the duration
      * of the last scan, because the job is then probably stuck. */
     STALE_MS = 15 * 1000,
@@ -608,15 +608,11 @@ void census_job(struct job *job, void *arg) {
         /* A request that has arrived during a slow scan gets the result of that scan. */
         if (now_ms(census) >= round_at_ms ||
             (job_is_hurried(job) && now_ms(census) >= refresh_from_ms)) {
-            const uint64_t former_ms = cost_ms;
-
-            cost_ms = count_all(census, job);
-            /* The pause is based on the faster of the last two scans. Otherwise one delay, such as
-             * a peer's late answer, would leave the metrics outdated for minutes. */
-            const uint64_t rest_ms = (cost_ms < former_ms ? cost_ms : former_ms) * ROUND_REST;
+            const uint64_t usual_ms = job_usual_duration(&cost_ms, count_all(census, job));
+            const uint64_t rest_ms = usual_ms * ROUND_REST;
 
             round_at_ms = now_ms(census) + (rest_ms > ROUND_MS ? rest_ms : ROUND_MS);
-            refresh_from_ms = cost_ms < CHEAP_MS ? 0 : now_ms(census) + cost_ms * REFRESH_REST;
+            refresh_from_ms = usual_ms < CHEAP_MS ? 0 : now_ms(census) + usual_ms * REFRESH_REST;
             set_times(census, refresh_from_ms, now_ms(census) + rest_ms);
         }
         job_caught_up(job);

@@ -71,7 +71,7 @@ void census_free(struct census *census);
 /* The jobs CENSUS and SAMPLES. Their argument is the census. */
 job_fn census_job, census_samples_job;
 
-/* Requests a new scan of the secrets, unless the last scan was too slow to repeat so soon. Callers
+/* Requests a new scan of the secrets, unless the last scans were too slow to repeat yet. Callers
  * that poll get scans only within the processor share of the regular rounds. Returns a ticket for
  * scheduler_has_served. */
 uint64_t census_refresh(struct census *census, bool is_polling);

@@ -55,6 +55,16 @@ bool job_is_hurried(const struct job *job);
  */
 void job_caught_up(struct job *job);
 
+/* Returns the shorter of a job's last two rounds, and stores the latest one in `*previous_ms`. A
+ * job that rests in proportion to its work must use this duration. Otherwise one delay, such as a
+ * peer's late answer, would leave its results outdated for minutes. */
+static inline uint64_t job_usual_duration(uint64_t *previous_ms, uint64_t latest_ms) {
+    const uint64_t usual_ms = latest_ms < *previous_ms ? latest_ms : *previous_ms;
+
+    *previous_ms = latest_ms;
+    return usual_ms;
+}
+
 /* Makes the calls concurrently, and waits for all of them. An element may be NULL. Returns false
  * if the job is over. A call that was not made then has the code ERR_UNAVAILABLE. */
 bool job_call(struct job *job, struct peer_call *const *calls, size_t n);

@@ -2,14 +2,15 @@
 import hashlib
 import re
 import ssl
+import threading
 import time
 
 import pytest
 
 import groups
 import simulator
-from cluster import Cluster, wait_in_sync
-from cure_tests import cure, restart, set_links
+from cluster import Cluster, eventually, wait_in_sync
+from cure_tests import cure, findings, restart, set_links
 from groups import EAST, EUROPE, WEST
 from releases import release_binary
 from runbook import region_command
@@ -125,6 +126,36 @@ def test_a_secret_has_two_primaries(two, becomes_replica):
     two.client(WEST).stop_replication_to_replica(SecretId="app/db")
     two.wait_idle()
     cure(two, "duplicate_primaries", yes=becomes_replica, **({"blanks": NAMES} if becomes_replica else {"decide": delete}))
+
+
+def kinds(cluster, region):
+    return {finding["kind"] for finding in findings(cluster, region, ["problems"])}
+
+
+def delay_one_answer(cluster, region):
+    """`status` makes the region ask its peer, and a short cut holds the answer back."""
+    time.sleep(3)
+    set_links(cluster, EAST, WEST, True)
+    threading.Timer(1.5, set_links, (cluster, EAST, WEST, False)).start()
+    kinds(cluster, region)
+    time.sleep(2)
+
+
+def test_one_late_answer_does_not_hide_that_a_duplicate_is_cured(two):
+    two.client(WEST).stop_replication_to_replica(SecretId="app/db")
+    assert "duplicate_primaries" in kinds(two.wait_idle(), WEST)
+    delay_one_answer(two, WEST)
+    region_command(two, EAST, "rejoin", "--keep", "app/db")
+    assert kinds(two, WEST) == set()
+
+
+def test_one_late_answer_does_not_hide_that_a_difference_is_cured(two):
+    restore_an_old_copy(two, EAST, lambda: replicate(two, "orphan"))
+    eventually(lambda: kinds(two, EAST) == {"replicas_differ"}, every=0.5)
+    delay_one_answer(two, EAST)
+    two.client(WEST).stop_replication_to_replica(SecretId="orphan")
+    time.sleep(2)
+    assert "replicas_differ" not in kinds(two, EAST)
 
 
 def test_a_peer_of_a_peer_is_not_in_the_report():
