@@ -363,13 +363,14 @@ static void judge_link(struct judge *judge, const struct replication_region *to)
                    "%s set to replicate to %s, which is not a peer.",
                    count_text(many, replication_region_stranded(to), "secret is", "secrets are"),
                    to->region);
-            LOOK(judge, HERE, "To list the secrets", "replication status");
+            LOOK(judge, HERE, "To list the secrets", "replication status --region %s", to->region);
             judge_ask(judge, CURE_WILL_RETURN, to->region,
                       SAYING("Will %s be a peer again?", to->region));
             ADVISE(judge, REMOVE_CAUSE, "Add the region with `redoubt region add`.");
             OTHERWISE(judge);
-            ADVISE(judge, REMOVE_CAUSE,
-                   "If it is gone for good, call RemoveRegionsFromReplication for those secrets.");
+            ADVISE_AT(
+                judge, BETWEEN(judge->region->region, to->region), REMOVE_REPLICAS,
+                "If it is gone for good, call RemoveRegionsFromReplication for those secrets.");
             RUN(judge, HERE, "Then", "region remove %s --force", to->region);
         }
         return;

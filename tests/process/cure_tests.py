@@ -64,7 +64,7 @@ class Tester(cures.Person):
     def answer(self, finding):
         return self.yes
 
-    def act(self, finding, step):
+    def act(self, finding, step, shown):
         name, nodes = step["act"], self.nodes_at(step)
         self.unused.discard(name)
         if name in self.acts:

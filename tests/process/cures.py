@@ -22,12 +22,12 @@ class Person:
         """Returns true if the answer to the cure's question is yes."""
         raise NotImplementedError
 
-    def act(self, finding, step):
-        """Does a step that has no command."""
+    def act(self, finding, step, shown):
+        """Does a step that has no command. `shown` is the output of the cure's latest `look`."""
         raise NotImplementedError
 
     def fill(self, blank, step, shown):
-        """Returns the values for a blank. The command runs once for each. `shown` is the output of the cure's latest `look`."""
+        """Returns the values for a blank. The command runs once for each."""
         raise NotImplementedError
 
     def type(self, step, words):
@@ -59,7 +59,7 @@ def follow(finding, person):
     shown = ""
     for step in steps_for(finding, person):
         if "command" not in step:
-            person.act(finding, step)
+            person.act(finding, step, shown)
         for words in commands_of(step, person, shown) if "command" in step else ():
             for done in person.type(step, words):
                 if done.returncode not in (LOOK_STATUSES if step["act"] == "look" or words[:2] == ["region", "diff"] else (0,)):

@@ -87,7 +87,7 @@ def test_a_peer_is_missing_from_the_configuration(two):
     write(two, EAST)
     edit(two.config(EAST), peers={WEST: None})
     restart(two, EAST)
-    cure(two, "replication_without_peer", yes=False, remove_cause=lambda node: remove_replica(two, EAST, WEST))
+    assert "app/db" in cure(two, "replication_without_peer", yes=False, remove_replicas=lambda node: remove_replica(two, EAST, WEST))
 
 
 def test_a_region_has_gone_back(two):

@@ -77,6 +77,6 @@ class AccessTable:
             lost, gained = had - has, set() if had and occasion == "protect" else has - had
             if lost or (gained and style not in self.announcements):
                 self.world.report("access", f"after the {occasion}, {style} may {target} for {sorted(has)}, instead of {sorted(had)}",
-                                  [f"after-{occasion}", f"caller-{style}", "lost" if lost else "gained",
+                                  [f"after-{occasion}", f"caller-{style}", f"secret-{target.split()[1]}", "lost" if lost else "gained",
                                    *["unanswered"] * (UNAVAILABLE in now.values())])
         self.announcements = ""

@@ -48,6 +48,8 @@ KNOWN = [
           "access", "after-protect !unanswered", (1, 3, 5)),
     Known("failover-changes-access", "Conditions on the region give another result when another member is the primary.",
           "access", "caller-guard-rail|caller-by-primary|caller-not-at-home !after-protect", (1, 5, 7)),
+    Known("members-decide-differently", "If a replica had another key than its primary, a caller's access depends on the member that answers.",
+          "access", "caller-without-keys secret-keyed/replica !unanswered", (1020091,)),
     Known("multi-region-keys", "`protect` skips multi-Region keys. They keep it from protecting the account, and from replacing a site.",
           "cure", "multi-region-key kind-loss_of_keys|kind-loss_of_secrets|step-protect|step-failover-group", (573, 19, 31)),
     Known("equal-aliases", "`protect` cannot take the keys of several regions if they have the same alias.",

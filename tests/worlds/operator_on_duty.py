@@ -63,11 +63,16 @@ class Operator(cures.Person):
             return deployment.nodes_of(*(region for region in deployment.places if region != step["peer"]))
         return deployment.nodes_of(step["region"])
 
-    def act(self, finding, step):
+    def act(self, finding, step, shown=""):
         if step["act"] == "provide_machine":
             self.provide_machine(finding)
         elif step["act"] == "paste_invitation":
             self.paste_invitation()
+        elif step["act"] == "remove_replicas":
+            client = self.world.client.but(region=step["region"], via=self.machines_at(step)[0])
+            for name in self.fill("SECRET", step, shown):
+                answer = client.call("RemoveRegionsFromReplication", SecretId=name, RemoveReplicaRegions=[step["peer"]])
+                self.world.trace(f"{name}: RemoveRegionsFromReplication at {answer}")
         elif step["act"] in ENDS:
             here = set(self.machines_at(step))
             there = set(self.deployment.nodes_of(step["peer"])) if step["act"] == "repair_link" else set(self.deployment.machines)

@@ -10,6 +10,7 @@ from machine import lacks
 from seed import IS_LONG, SEED
 
 N_FRESH = 200
+FOUND_FIXED_FAULTS = (20016, 20104)
 
 
 @functools.cache
@@ -26,6 +27,11 @@ def world(seed):
 def test_a_known_fault_still_appears(fault):
     assert any(fault.name in world(seed).known_faults() for seed in fault.seeds), \
         "If the fault is fixed, delete its row in known.py. Otherwise give the row the seeds that tests/worlds/run finds for it."
+
+
+@pytest.mark.parametrize("seed", FOUND_FIXED_FAULTS)
+def test_a_fixed_fault_stays_away(seed):
+    assert world(seed).cured
 
 
 def test_a_seed_gives_the_same_trace_twice():

@@ -224,9 +224,9 @@ static void test_texts_about_regions(void **state) {
           "Each reason says how to go on.\n",
           other.failed = 2);
     WRONG("3 secrets are set to replicate to eu-west-1, which is not a peer. | To list the "
-          "secrets: redoubt replication status. Add the region with `redoubt region add`. If it is "
-          "gone for good, call RemoveRegionsFromReplication for those secrets. Then: redoubt "
-          "region remove eu-west-1 --force\n",
+          "secrets: redoubt replication status --region eu-west-1. Add the region with `redoubt "
+          "region add`. If it is gone for good, call RemoveRegionsFromReplication for those "
+          "secrets. Then: redoubt region remove eu-west-1 --force\n",
           other.is_peer = false;
           other.waiting = 3);
     FINDS("", other.is_peer = false, other.is_removed = true, other.waiting = 3);
