@@ -7,7 +7,9 @@ import pathlib
 import re
 import subprocess
 import urllib.parse
+import uuid
 
+import wire
 from cluster import REGIONS
 from npm import installed_client
 
@@ -86,6 +88,22 @@ class Sdk(Relay):
         if "refusal" in result:
             raise Refused(*result["refusal"])
         return result["answer"]
+
+
+class Wire:
+    """Signs the calls of Secrets Manager and KMS itself. A simulation has no network from which it could install an SDK."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+
+    def call(self, keys, region, service, operation, members):
+        signer = wire.Signer(self.cluster, access_key=keys["AccessKeyId"], secret_key=keys["SecretAccessKey"], region=region, service=service)
+        target = {"secretsmanager": "secretsmanager", "kms": "TrentService"}[service]
+        token = {"ClientRequestToken": str(uuid.uuid4())} if operation == "CreateSecret" else {}
+        answer = wire.call(self.cluster, operation, token | members, {"X-Amz-Target": f"{target}.{operation}"}, signer)
+        if answer.status != 200:
+            raise Refused(answer.code, answer.body.decode())
+        return answer.json
 
 
 class Caller:

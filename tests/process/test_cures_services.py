@@ -1,5 +1,4 @@
 """The cures of `redoubt status` for backups, the audit trail, rotations and resource policies."""
-import contextlib
 import json
 import re
 import shutil
@@ -16,7 +15,7 @@ import groups
 import simulator
 import wire
 from alert_faults import collector
-from clients import Sdk
+from clients import Wire
 from cluster import ACCOUNT, Cluster, eventually
 from cure_tests import DAY, cure, reload, restart
 from functions import Functions, Template
@@ -201,12 +200,11 @@ def test_resource_policies_lock_everybody_out(region):
 
 
 def test_a_copy_in_another_account_fails(region):
-    with contextlib.closing(Sdk(region.start())) as sdk:
-        here, there = account_copies.owners(region, sdk)
-        primary, copy = account_copies.make_pair(here, there, "shared")
-        account_copies.associate(here, primary, copy, ReplicationRoleARN=f"arn:aws:iam::{ACCOUNT}:role/missing")
-        assert "shared/primary" in cure(region, "copies_failed",
-                                        remove_cause=lambda node: there.secretsmanager("StopReplicationToReplica", SecretId=copy))
+    here, there = account_copies.owners(region.start(), Wire(region))
+    primary, copy = account_copies.make_pair(here, there, "shared")
+    account_copies.associate(here, primary, copy, ReplicationRoleARN=f"arn:aws:iam::{ACCOUNT}:role/missing")
+    assert "shared/primary" in cure(region, "copies_failed",
+                                    remove_cause=lambda node: there.secretsmanager("StopReplicationToReplica", SecretId=copy))
 
 
 # ---- AWS as a region ----
