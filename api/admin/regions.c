@@ -3,6 +3,7 @@
  * Slow checks are left to the command line: whether an address belongs to the named region, and
  * whether a removal would cut off replicas. */
 #include "api/admin/admin.h"
+#include "api/identity_home.h"
 #include "api/invitations.h"
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
@@ -36,10 +37,12 @@ OP_PART(ROW)
 #define TIES_OUT(X)                                                                                \
     OUT_MEMBER(X, INT, links)                                                                      \
     OUT_MEMBER(X, INT, replicas) OUT_MEMBER(X, INT, notices) OUT_MEMBER(X, STR, next)
-#define OUT(X) LIST_OUT(X) TIES_OUT(X)
+#define READ_OUT(X) TIES_OUT(X) OUT_MEMBER(X, BOOL, is_home)
+#define OUT(X)      LIST_OUT(X) READ_OUT(X)
 DECLARE_SHAPE_STRUCT(out, OUT)
 OP_OUT_SUBSET(list, LIST_OUT)
 OP_OUT_SUBSET(ties, TIES_OUT)
+OP_OUT_SUBSET(read, READ_OUT)
 
 static enum errc check_region(struct task *task) {
     return admin_check_other_region(task, ((const struct in *)task->in)->region);
@@ -375,23 +378,30 @@ static enum errc read_ties(struct task *task, struct arena *arena) {
 }
 
 static enum errc read_region_ties(struct task *task) {
-    const enum errc code = read_ties(task, NULL);
-    const struct ties_page *page = task->work;
+    const struct in *in = task->in;
+    struct identity_home home;
+    enum errc code = identity_home_find(task->service, &home);
 
+    code = code == OK ? read_ties(task, NULL) : code;
     if (code == OK) {
-        *(struct out *)task->out = (struct out){.links = op_int((int64_t)page->links),
-                                                .replicas = op_int((int64_t)page->replicas),
-                                                .notices = op_int((int64_t)page->notices),
-                                                .next = page->next};
+        const struct ties_page *page = task->work;
+
+        *(struct out *)task->out =
+            (struct out){.links = op_int((int64_t)page->links),
+                         .replicas = op_int((int64_t)page->replicas),
+                         .notices = op_int((int64_t)page->notices),
+                         .next = page->next,
+                         .is_home = op_bool(strcmp(home.region, in->region) == 0)};
     }
     return code;
 }
 
 const struct op op_admin_read_region_ties = {
     ADMIN_OP(READ, "ReadRegionTies", "POST /v1/regions/ties", FOR_ADMINISTRATORS),
-    .summary = "Count the replicas that RemoveRegion would cut off, a page at a time",
+    .summary = "Count the replicas that RemoveRegion would cut off, a page at a time. `is_home` "
+               "says that the region is the home of the identities",
     .in = &page_shape,
-    .out = &ties_shape,
+    .out = &read_shape,
     .admin.check = check_region,
     .admin.run = read_region_ties,
 };

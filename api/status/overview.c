@@ -129,6 +129,7 @@ static const struct json_member checks_members[] = {
     {"compares", MEMBER_BOOL, AT(compares)},
     {"copies_identities", MEMBER_BOOL, AT(copies_identities)},
     {"identity_age_ms", MEMBER_KNOWN, AT(identity_age_ms)},
+    {"missing_home", MEMBER_TEXT, AT(missing_home)},
     {"identity_group", MEMBER_STRUCT, AT(identities.group), HAS(identities.is_grouped),
      .of = &group_summary_json},
     {"lost_identity_changes", MEMBER_POSITIVE, AT(identities.lost_changes)},

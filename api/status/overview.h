@@ -112,6 +112,7 @@ struct overview_checks {
     bool compares;           /* [peer] compare_interval is not 0 */
     bool copies_identities;  /* this region copies its IAM identities from a home region */
     int64_t identity_age_ms; /* the copy's age; -1 if this leader never reached the home region */
+    char missing_home[LIMIT_REGION_NAME + 1]; /* the home region, if it is not a peer */
     struct identities_summary identities;
     bool has_backup_target;
     bool is_backup_known;    /* the list of backups has been read from the target */

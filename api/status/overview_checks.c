@@ -1,6 +1,7 @@
 #include "api/status/overview_checks.h"
 
 #include "api/health.h"
+#include "api/identity_home.h"
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
 #include "api/status/telemetry.h"
@@ -195,6 +196,17 @@ static void add_peer(void *arg, const struct peer_region *region) {
     }
 }
 
+static enum errc find_missing_home(const struct service *service, struct overview_checks *checks) {
+    struct identity_home home;
+    const enum errc code = identity_home_find(service, &home);
+
+    if (code == OK && checks->copies_identities &&
+        !peer_client_knows(service->peers, home.region)) {
+        memcpy(checks->missing_home, home.region, sizeof(checks->missing_home));
+    }
+    return code;
+}
+
 static void add_census(const struct census_result *result, struct overview_checks *checks) {
     checks->counted_ms = result->counted_ms;
     if (result->counted_ms == 0) {
@@ -278,12 +290,13 @@ enum errc overview_region_checks_read(const struct service *service,
     }
     census_read(census, result);
     add_census(result, checks);
-    const enum errc code =
+    enum errc code =
         group_summaries_read(service->engine, &result->conflicts, world_wall_ms(service->world),
                              &region->groups, &region->n_groups);
     free(result);
     add_key_failures(checks);
     add_backups(service, checks);
+    code = code == OK ? find_missing_home(service, checks) : code;
     return code == OK ? group_summary_of_identities(service->engine, world_wall_ms(service->world),
                                                     &checks->identities)
                       : code;

@@ -419,19 +419,30 @@ static void judge_key_failure(struct judge *judge, const struct overview_key_fai
     RUN(judge, HERE, "If it is lost for good", "region remove %s --force", failure->region);
 }
 
+static void report_stale_identities(struct judge *judge) {
+    const char *own = judge->region->region, *missing = judge->region->checks.missing_home;
+
+    REPORT(judge, PROBLEM_IDENTITIES_STALE,
+           "The region cannot update its users, keys and policies from their home region.");
+    judge_ask(judge, CURE_WILL_RETURN, missing, "Will the home region come back?");
+    if (missing[0] != '\0') {
+        EXPLAIN(judge, " That region, %s, is not a peer of %s.", missing, own);
+        ADVISE(judge, REMOVE_CAUSE, "Add it with `redoubt region add`.");
+    } else {
+        ADVISE_AT(judge, EVERYWHERE_BUT(own), START,
+                  "Start or reconnect the home region. The leader's log gives the reason.");
+    }
+    OTHERWISE(judge);
+    RUN(judge, IN(own), "If it is lost", "region move-home %s --force", own);
+}
+
 void judge_peers(struct judge *judge) {
     const struct overview_checks *checks = &judge->region->checks;
 
-    if (has_stale_identities(checks) &&
-        judge_find_failed_home(judge->overview, judge->region) == NULL) {
-        REPORT(judge, PROBLEM_IDENTITIES_STALE,
-               "The region cannot update its users, keys and policies from their home region.");
-        judge_ask(judge, CURE_WILL_RETURN, "", "Will the home region come back?");
-        ADVISE_AT(judge, EVERYWHERE_BUT(judge->region->region), START,
-                  "Start or reconnect the home region. The leader's log gives the reason.");
-        OTHERWISE(judge);
-        RUN(judge, IN(judge->region->region), "If it is lost", "region move-home %s --force",
-            judge->region->region);
+    if (checks->missing_home[0] != '\0' ||
+        (has_stale_identities(checks) &&
+         judge_find_failed_home(judge->overview, judge->region) == NULL)) {
+        report_stale_identities(judge);
     }
     for (size_t i = 0; i < checks->n_key_failures; i++) {
         judge_key_failure(judge, &checks->key_failures[i]);

@@ -243,6 +243,7 @@ struct ties {
     uint64_t links;    /* local secrets that replicate to the region */
     uint64_t replicas; /* local replicas of the region's secrets */
     uint64_t notices;  /* removals and promotions that the region has not received */
+    bool is_home;      /* the region is the home of the identities */
 };
 
 static enum errc add_ties(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
@@ -251,6 +252,7 @@ static enum errc add_ties(struct cli *cli, struct pager *pager, json_t *page, st
     ties->links += (uint64_t)member_int(page, "links");
     ties->replicas += (uint64_t)member_int(page, "replicas");
     ties->notices += (uint64_t)member_int(page, "notices");
+    ties->is_home = member_bool(page, "is_home");
     progress_show("secrets and replicas", ties->links + ties->replicas, 0);
     return OK;
 }
@@ -317,6 +319,12 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
     if (ties.replicas > 0) {
         print(cli_notes(cli), "%s from %s will stay read-only until promoted.\n",
               count_text(many, ties.replicas, "replica", "replicas"), region);
+    }
+    if (ties.is_home) {
+        print(stderr,
+              "redoubt: %s is the home of users, keys and policies, so %s no longer gets their "
+              "changes. To move the home: redoubt region move-home %s --force\n",
+              region, cli->server.region, cli->server.region);
     }
     return OK;
 }

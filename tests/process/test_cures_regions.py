@@ -194,6 +194,21 @@ def test_the_identities_are_stale(cut_off):
     cure(cut_off, "identities_stale", at=EUROPE, start=lambda *nodes: set_links(cut_off, EAST, WEST, False))
 
 
+@pytest.mark.parametrize("will_return", [True, False])
+def test_the_home_was_removed(will_return):
+    with Cluster() as cluster:
+        def add_again(node):
+            address = re.search(rf"(?m)^{EAST} = (.*)$", cluster.config(node).read_text())[1]
+            region_command(cluster, node, "add", EAST, "--address", address, "--ca-sha256", fingerprint(cluster))
+        cluster.start().wait_idle()
+        eventually(lambda: kinds(cluster, WEST) == set(), every=0.5)
+        assert f"redoubt region move-home {WEST} --force" in groups.run(cluster, WEST, "region", "remove", EAST).stderr
+        assert kinds(cluster, WEST) == {"identities_stale"}
+        cure(cluster, "identities_stale", at=WEST, yes=will_return, **({"remove_cause": add_again} if will_return else {}))
+        cluster.client(WEST, service="iam", retries=3).create_user(UserName="later")
+        eventually(lambda: cluster.client(EUROPE, service="iam").list_users()["Users"], every=0.5, what="the user in the third region")
+
+
 def upgrade(cluster, *nodes):
     for node in nodes:
         del cluster.binaries[node]

@@ -497,7 +497,7 @@ static const struct pinned_op {
     {"PauseRegion", "POST /v1/regions/pause", "{region:s!}", NULL},
     {"ResumeRegion", "POST /v1/regions/resume", "{region:s!}", NULL},
     {"ReadRegionTies", "POST /v1/regions/ties", "{region:s!,after:s}",
-     "{links:n,replicas:n,notices:n,next:s}"},
+     "{links:n,replicas:n,notices:n,next:s,is_home:b}"},
     {"RemoveRegion", "POST /v1/regions/remove", "{region:s!,after:s}",
      "{links:n,replicas:n,notices:n,next:s}"},
     {"CompareReplicas", "POST /v1/regions/compare", "{region:s!,after:s,how:s}", NULL},
@@ -685,7 +685,7 @@ static void test_empty_answers_keep_their_members(void **state) {
     expect_answer(&service, &op_admin_list_regions, "",
                   "{region:s,regions:[{added:b,addresses:s,name:s,paused:b,removed:b}]}");
     expect_answer(&service, &op_admin_read_region_ties, peers[0],
-                  "{links:n,next:s,notices:n,replicas:n}");
+                  "{is_home:b,links:n,next:s,notices:n,replicas:n}");
     expect_answer(&service, &op_admin_read_promotion_notices, peers[0], "{state:s}");
     machine_fini(&machine);
 }
