@@ -32,12 +32,29 @@ struct reply {
 
 /* --- the child --- */
 
+/* Even a blocking call may transfer only a part, for example if the process is suspended. */
 static bool receive_all(void *data, size_t len) {
-    return len == 0 || recv(STDIN_FILENO, data, len, MSG_WAITALL) == (ssize_t)len;
+    for (size_t done = 0; done < len;) {
+        const ssize_t n = recv(STDIN_FILENO, (char *)data + done, len - done, 0);
+
+        if (n <= 0) {
+            return false;
+        }
+        done += (size_t)n;
+    }
+    return true;
 }
 
 static bool send_all(const void *data, size_t len) {
-    return len == 0 || send(STDIN_FILENO, data, len, MSG_NOSIGNAL) == (ssize_t)len;
+    for (size_t done = 0; done < len;) {
+        const ssize_t n = send(STDIN_FILENO, (const char *)data + done, len - done, MSG_NOSIGNAL);
+
+        if (n <= 0) {
+            return false;
+        }
+        done += (size_t)n;
+    }
+    return true;
 }
 
 static bool append_name(void *arg, const char *name) {

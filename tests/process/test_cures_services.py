@@ -63,7 +63,8 @@ def test_the_target_fails(region):
     log, aside = region.target / EAST / "log", region.target / "aside"
     log.rename(aside)
     log.touch()
-    region.client(EAST).create_secret(Name="unsaved", SecretString="value")
+    for i in range(10):  # the object that catches up is then larger than the buffer of a socket
+        region.client(EAST).create_secret(Name=f"unsaved/{i}", SecretString="x" * 60_000)
     cure(region, "backup_failing", remove_cause=lambda node: [log.unlink(), aside.rename(log)])
 
 

@@ -10,7 +10,7 @@ from machine import lacks
 from seed import IS_LONG, SEED
 
 N_FRESH = 200
-FOUND_FIXED_FAULTS = (20016, 20104)
+FOUND_FIXED_FAULTS = (20016, 20104, 1020195)
 
 
 @functools.cache
