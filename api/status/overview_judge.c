@@ -322,8 +322,18 @@ static void judge_vitals(struct judge *judge, const struct overview_node *node) 
     }
 }
 
-static void advise_rebuild(struct judge *judge, const char *lead) {
-    ADVISE(judge, STOP, "%s", lead);
+/* A rebuild needs a leader, and sets aside a store that a region without a quorum may still need.
+ */
+static void advise_rebuild(struct judge *judge) {
+    if (lacks_quorum(judge)) {
+        ADVISE(judge, CURE_OTHERS,
+               "The node cannot be rebuilt until its region has a leader again.");
+        return;
+    }
+    judge_ask(judge, CURE_IS_BRIEF, "", "Does the node rebuild itself within a minute?");
+    ADVISE(judge, WAIT, "The node rebuilds itself as soon as its region has a leader.");
+    OTHERWISE(judge);
+    ADVISE(judge, STOP, "If it does not, stop its server.");
     RUN(judge, ON_NODE, "", "node rebuild");
     ADVISE(judge, START, "Start the server again.");
 }
@@ -348,10 +358,7 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
         REPORT(judge, PROBLEM_NODE_OUTDATED,
                "The node's disk has lost acknowledged writes, so it neither votes nor serves.");
         explain_quorum(judge, node);
-        judge_ask(judge, CURE_IS_BRIEF, "", "Does the node rebuild itself within a minute?");
-        ADVISE(judge, WAIT, "The node rebuilds itself as soon as its region has a leader.");
-        OTHERWISE(judge);
-        advise_rebuild(judge, "If it does not, stop its server.");
+        advise_rebuild(judge);
     }
     if (node->is_sealed) {
         REPORT(judge, PROBLEM_NODE_SEALED, "The node is sealed, so it serves no secrets.");

@@ -381,6 +381,8 @@ static void test_a_failed_node_is_one_problem(void **state) {
           add_voters(2, 2);
           region.leader = 0; node->checks.requests = node->checks.unserved = 99);
     FINDS("no_leader node_down", add_voters(2, 1); region.leader = 0);
+    FINDS("no_leader node_outdated", add_voters(2, 1); region.leader = 0; node->is_outdated = true);
+    assert_says("The node cannot be rebuilt until its region has a leader again.\n");
     WRONG("! The node is sealed, so it serves no secrets. It is the leader, so the region was only "
           "partly checked. | Run on that node: redoubt key unseal\n",
           node->is_sealed = true;
