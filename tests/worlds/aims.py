@@ -114,7 +114,7 @@ def strike_the_candidate(world, primary, second, third):
 def interrupt_a_switchover(world, primary, second, third):
     in_background(world.deployment.run, primary, "switchover", "--to", second, "--group", world.deployment.group)
     world.nemesis.await_mark(["SWITCHOVER_BEGINS"], 8)
-    rest(world, 0, 0.3)
+    rest(world, 0, 0.1)
     world.nemesis_rng.choice((world.nemesis.kill, world.nemesis.isolate))(primary)
     rest(world, 1, 6)
 

@@ -189,9 +189,9 @@ def check_sdk(world, primary):
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
         failed = [answers for answers in pool.map(call, range(12)) if not answers[-1].is_ok]
     if failed:
-        is_at_struck = all(answer.node in struck for answers in failed for answer in answers)
+        others = {region_of(answer.node) for answers in failed for answer in answers if answer.node not in struck}
         world.report("sdk", f"{len(failed)} of 12 writes have used up their attempts, although {primary} has its majority: {failed[0][-1]}",
-                     ["at-struck-member"] * is_at_struck)
+                     ["at-struck-member"] if not others else ["at-former-site"] * (others <= world.lost))
 
 
 def read_at_random(world):

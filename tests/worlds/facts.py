@@ -9,7 +9,7 @@ import uuid
 CANARY = "app/canary"  # users and roles show their access by reading this secret
 VALUE_MARK = "plaintext-"  # every value begins with this text, which no log may contain
 REFUSALS = {"AccessDeniedException", "UnrecognizedClientException", "InvalidSignatureException"}
-ALLOWED, REFUSED, MISSING = "allowed", "refused", "missing"
+ALLOWED, REFUSED, MISSING, EXPIRED = "allowed", "refused", "missing", "expired"
 
 
 class Abandoned(Exception):
@@ -131,4 +131,6 @@ class Access(Fact):
         if self.credentials is None:
             return REFUSED, None
         answer = client.but(**self.credentials).call("GetSecretValue", SecretId=CANARY)
+        if answer.code == "ExpiredTokenException":  # no world lasts as long as a session
+            return EXPIRED, answer.region
         return None if answer.is_unavailable else REFUSED if answer.code in REFUSALS else ALLOWED, answer.region

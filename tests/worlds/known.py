@@ -36,12 +36,16 @@ KNOWN = [
           "SDK retries.", "serves", "damaged-site !unanswered !passes-current", (1000020, 1000032, 1000042)),
     Known("wrong-clock-passes", "A region of one node passes its health checks while its clock makes it refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000122, 1000130)),
+    Known("dates-stay-ahead", "For some seconds after its clock was set back, a node issues sessions with the wrong date. They count as expired.",
+          "identity-kept", "was-ahead expired", (1020194,)),
     Known("clone-stops-group", "A copy of a machine stops the writes or the failovers of the whole group, and `status` does not name it.",
           "writes identity-writes key-calls status cure", "during-clone", (1000016, 1000074)),
+    Known("clones-end-quorum", "After copies of two of its three nodes have run at once, a region has no leader until somebody recovers it.",
+          "writes identity-writes key-calls cure", "quorum-cloned", (1020208,)),
     Known("clone-leaves-doubt", "After a copy of a region has run, its peers go on verifying the replicas.",
           "cure", "cloned kind-replicas_unconfirmed", (122,)),
     Known("sdk-attempts", "A member that is cut off refuses all attempts of a current SDK before the balancer has noticed.",
-          "sdk", "at-struck-member", (16, 24, 42)),
+          "sdk", "at-struck-member|at-former-site", (16, 24, 42)),
 
     # `protect` on an account that is in use
     Known("protect-changes-access", "`protect` lets callers read what they could not read, and locks others out.",

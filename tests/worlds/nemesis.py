@@ -185,6 +185,9 @@ class Nemesis(Health):
             copy = self.deployment.copy_machine(node)
             self.hold("clone", node, lambda: self.deployment.kill(copy))
             self.world.circumstances.add("cloned")
+            cloned = {each for fault in self.active if fault.kind == "clone" for each in fault.nodes}
+            if len(cloned.intersection(self.deployment.nodes_of(self.deployment.region_of(node)))) > 1:
+                self.world.circumstances.add("quorum-cloned")
             self.deployment.start(copy, wait=False)
 
     # ---- an administrator ----

@@ -22,7 +22,7 @@ from access import AccessTable  # noqa: E402
 from aims import AIMS  # noqa: E402
 from client import Balancer, Client  # noqa: E402
 from deployment import Deployment  # noqa: E402
-from facts import CANARY, REFUSED, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
+from facts import CANARY, EXPIRED, REFUSED, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
 from functions import Functions  # noqa: E402
 from health import RECOVERY_SECONDS  # noqa: E402
 from installation import Installation  # noqa: E402
@@ -85,7 +85,7 @@ class World:
         if not fact.is_retired:
             fact.is_retired = True
             present = {"seen-by-majority": fact.was_seen_by_majority(), "keyed": fact.is_keyed, "unanswered": state is None,
-                       "wrong-state": state is not None, "refused": state == REFUSED}
+                       "wrong-state": state is not None, "refused": state == REFUSED, "expired": state == EXPIRED}
             self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [word for word, is_true in present.items() if is_true])
 
     def note_destruction(self, region):

@@ -60,7 +60,6 @@ static void stop_leading(struct group_work *work) {
     if (group_is_led_by(group, work->context->region) && !group->is_settling) {
         FIELD_SET(work->log, complete, state_group_head(work->txn, group->id));
     }
-    MARK_IF(group->handover != NULL, SWITCHOVER_INTERRUPTED);
     FIELD_SET(group, is_settling, false);
     if (group->handover != NULL && !group->handover->is_fenced) {
         group_end_handover(work, "The primary region restarted or was replaced.");
@@ -97,6 +96,7 @@ void group_restart(struct group_work *work, bool is_restored) {
                 work->log->cause != REDOUBT__GROUP_CAUSE__GROUP_CAUSE_RESTART,
             CANDIDATE_RESTARTS);
     MARK_IF(is_restored, RESTORE_NOTED);
+    MARK_IF(work->group->handover != NULL, SWITCHOVER_INTERRUPTED);
     stop_leading(work);
     FIELD_SET(work->group, is_confirmed, false);
     FIELD_SET(work->log, life, work->context->revisions);
