@@ -114,9 +114,14 @@ def strike_the_candidate(world, primary, second, third):
 def interrupt_a_switchover(world, primary, second, third):
     in_background(world.deployment.run, primary, "switchover", "--to", second, "--group", world.deployment.group)
     world.nemesis.await_mark(["SWITCHOVER_BEGINS"], 8)
-    rest(world, 0, 0.1)
-    world.nemesis_rng.choice((world.nemesis.kill, world.nemesis.isolate))(primary)
-    rest(world, 1, 6)
+    rest(world, 0, 0.05)
+    if world.nemesis_rng.random() < 0.5:
+        world.nemesis.isolate(primary)
+        rest(world, 0, 4)
+    world.nemesis.kill(primary)
+    rest(world, 0, 2)
+    world.nemesis.release(primary)
+    rest(world, 1, 4)
 
 
 class KeyedSecret:

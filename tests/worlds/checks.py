@@ -189,7 +189,7 @@ def check_sdk(world, primary):
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
         failed = [answers for answers in pool.map(call, range(12)) if not answers[-1].is_ok]
     if failed:
-        others = {region_of(answer.node) for answers in failed for answer in answers if answer.node not in struck}
+        others = {answer.node and region_of(answer.node) for answers in failed for answer in answers if answer.node not in struck}
         world.report("sdk", f"{len(failed)} of 12 writes have used up their attempts, although {primary} has its majority: {failed[0][-1]}",
                      ["at-struck-member"] if not others else ["at-former-site"] * (others <= world.lost))
 
