@@ -65,7 +65,7 @@ KNOWN = [
           "acknowledges new secrets that the group never gets.",
           "serves secret-kept identity-kept token event status cure", "lost-site-back", (1000669, 29)),
     Known("old-witness-votes", "A witness that was replaced and boots again is still accepted, and keeps its successor from counting.",
-          "cure witness writes identity-writes key-calls", "old-witness-back", (1000669, 1000189)),
+          "cure witness writes identity-writes key-calls", "old-witness-back", (1000797, 1001789)),
     Known("outside-replica-fails", "A restored primary gets its writes back from its group, but a replica outside the group that has those writes "
           "stays failed until somebody overwrites it.", "cure", "restore outside_replicas kind-replication_failed", (1000038,)),
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
