@@ -1,6 +1,6 @@
 #include "api/group_monitor.h"
 
-#include "api/currency.h"
+#include "api/serving/currency.h"
 #include "base/check.h"
 #include "base/limits.h"
 

@@ -27,7 +27,7 @@
  * The read succeeds even if the date cannot be stored.
  *
  * A request of the change feed can end in RECORD without an answer. It then waits, and later starts
- * again at ROUTE (api/request_watch.h).
+ * again at ROUTE (api/pipeline/request_watch.h).
  *
  * PREPARE runs again:
  *   - after a prerequisite command, or after a command that was prepared from outdated records;
@@ -74,7 +74,7 @@ struct used_keys;
 struct watch_hub;
 struct watched_reads;
 
-/* The findings of api/status/vitals.h. Any thread may read them. */
+/* The findings of api/serving/vitals.h. Any thread may read them. */
 struct vitals {
     _Atomic uint64_t checked_ms; /* monotonic; 0 while no check runs */
     atomic_bool has_stuck_thread;
@@ -155,7 +155,7 @@ static inline bool service_shares_identities(const struct service *service, cons
 }
 
 /* The exchange_handler_fn for API requests. Its argument is a struct service. It also answers the
- * health checks of api/health.h, without details. */
+ * health checks of api/serving/health.h, without details. */
 void api_handle(struct exchange *exchange, void *service);
 
 /* Starts an unsigned request for an administrative operation. The listener has found the operation

@@ -2,7 +2,7 @@
 #ifndef API_REQUEST_AUDIT_H
 #define API_REQUEST_AUDIT_H
 
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 
 /* Keeps the unverified access key id for the audit record, if the text looks like such an id. */
 void request_audit_claim(struct request *request, const char *access_key_id);

@@ -1,6 +1,6 @@
 /* The steps that find the leader. The request is then forwarded, or continues on this node if this
  * node has become the leader. */
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 
 enum {
     /* A retry pauses so that an election or a transfer from another region can finish. The random

@@ -2,7 +2,7 @@
 #ifndef API_REQUEST_METRICS_H
 #define API_REQUEST_METRICS_H
 
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 #include "base/metrics.h"
 
 /* Registers the operations' names as labels. Call it once, before the listeners open. */

@@ -9,7 +9,7 @@
 /* A peer can confirm this region's start before this region has asked it for its groups. */
 enum { DISCOVERY_MS = 2 * LIMIT_WATERMARKS_IDLE_MS };
 /* After one lost group has come back, requests wait this long for the group of the identities.
- * api/status/currency_check.c asks the peers for that group meanwhile. */
+ * api/serving/currency_check.c asks the peers for that group meanwhile. */
 enum { OTHER_GROUPS_MS = 3000 };
 
 /* Returns true if every peer region has compared its replication state with this region's since

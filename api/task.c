@@ -1,6 +1,6 @@
 #include "api/task.h"
 
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 #include "api/routing/request_majority.h"
 #include "model/json_struct.h"
 #include "model/json_text.h"

@@ -1,7 +1,7 @@
 #include "api/watch_hub.h"
 
-#include "api/currency.h"
 #include "api/request.h"
+#include "api/serving/currency.h"
 #include "base/metrics.h"
 #include "storage/recent_changes.h"
 

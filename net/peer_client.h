@@ -23,7 +23,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Every node answers this path at once, with 503 if it is not ready (api/status/vitals.h). */
+/* Every node answers this path at once, with 503 if it is not ready (api/serving/vitals.h). */
 #define PEER_VITALS_PATH "/v1/vitals"
 
 struct peer_client;

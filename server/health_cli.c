@@ -1,5 +1,5 @@
 /* `redoubt health`: a readiness or liveness probe for containers and scripts. */
-#include "api/health.h"
+#include "api/serving/health.h"
 #include "api/status/node_report.h"
 #include "base/print.h"
 #include "base/world.h"

@@ -1,8 +1,8 @@
 #include "server/readiness.h"
 
 #include "api/access/session_keys.h"
-#include "api/health.h"
 #include "api/request_regions.h"
+#include "api/serving/health.h"
 #include "replication/shipper.h"
 #include "server/dev/test/test_node.h"
 #include "server/subsystems.h"

@@ -1,5 +1,5 @@
 /* A thread that decides when a starting node has the identities, without which it is not ready
- * (api/health.h).
+ * (api/serving/health.h).
  *
  * A new region needs a key for session tokens and a first copy of the identities. The responsible
  * workers would each wait for a timer of up to a second, so this thread wakes them. When the region

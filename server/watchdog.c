@@ -1,6 +1,6 @@
 #include "server/watchdog.h"
 
-#include "api/health.h"
+#include "api/serving/health.h"
 #include "base/ticker.h"
 #include "server/agent/systemd.h"
 

@@ -3,7 +3,8 @@
  *
  * A handler cannot wait, so a new question is provisionally answered with KEY_ALLOWED. The pipeline
  * discards the result of a handler that has left questions open. It asks the regions, and runs the
- * handler again (api/request_keys.h). Everything lives in the request's arena. Worker threads. */
+ * handler again (api/pipeline/request_keys.h). Everything lives in the request's arena. Worker
+ * threads. */
 #ifndef API_ACCESS_KEY_QUESTIONS_H
 #define API_ACCESS_KEY_QUESTIONS_H
 

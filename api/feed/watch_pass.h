@@ -1,4 +1,4 @@
-/* Connects WatchSecrets with the pipeline (api/request_watch.h).
+/* Connects WatchSecrets with the pipeline (api/pipeline/request_watch.h).
  *
  * A watch runs in passes. Each pass authenticates and authorizes the request anew, and reads the
  * changes since the previous pass. The operation then either answers or says what it waits for. */

@@ -328,8 +328,8 @@ struct op {
     /* This READ issues credentials, so it never uses stale state. The audit trail records the
      * members of its reply that are not secret. */
     bool gives_credentials;
-    /* This READ can wait for changes of secrets (api/request_watch.h). It checks the caller's
-     * permissions itself. */
+    /* This READ can wait for changes of secrets (api/pipeline/request_watch.h). It checks the
+     * caller's permissions itself. */
     bool is_watch;
     struct op_rest rest;   /* only with a service that speaks REST-JSON */
     struct op_admin admin; /* only for operations that run as tasks */

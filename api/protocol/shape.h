@@ -99,7 +99,7 @@ enum field_flags {
     F_UNTOLD =
         2048, /* a STR that no audit record and no error has, although the API does not mark it */
     F_REFUSED = 4096, /* SHAPE_REFUSED */
-    /* The next two flags are for administrative operations (api/request_admin.c). */
+    /* The next two flags are for administrative operations (api/pipeline/request_admin.c). */
     F_HEX_ID = 8192, /* a STR of 16 hexadecimal digits, such as a node's id */
     F_LOCAL = 16384, /* a STR that is ignored unless it comes from the socket or another node */
     /* The next three flags are for REST-JSON (api/protocol/rest.h). */

@@ -3,7 +3,7 @@
 #ifndef API_ROUTING_REQUEST_COVERAGE_H
 #define API_ROUTING_REQUEST_COVERAGE_H
 
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 #include "storage/groups/group_role.h"
 
 /* The values are in ascending order. */

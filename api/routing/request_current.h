@@ -8,7 +8,7 @@
 #define API_ROUTING_REQUEST_CURRENT_H
 
 #include "api/group_monitor.h"
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 
 /* Returns false if the request is certainly no such read. Most reads need only this check. */
 static inline bool request_may_be_current(const struct request *request) {

@@ -2,12 +2,12 @@
 
 #include "api/access/authenticate.h"
 #include "api/access/signer.h"
-#include "api/currency.h"
 #include "api/response.h"
 #include "api/routing/request_coverage.h"
 #include "api/routing/request_current.h"
 #include "api/routing/request_majority.h"
 #include "api/routing/request_member.h"
+#include "api/serving/currency.h"
 #include "base/bytes.h"
 #include "base/log.h"
 

@@ -10,7 +10,7 @@
 #ifndef API_ROUTING_REQUEST_GROUPS_H
 #define API_ROUTING_REQUEST_GROUPS_H
 
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 #include "storage/groups/group_role.h"
 
 /* Sets request->signed_region if this region may have to answer for the secrets of `region`. */

@@ -1,11 +1,11 @@
 /* Routes a change of identities to their home region. While the home moves, the node that has the
  * client's connection repeats the routing, as it does during an election. If the home is away, a
  * deactivation of an access key runs in this region instead. */
-#include "api/currency.h"
 #include "api/iam/iam_shapes.h"
 #include "api/identity_home.h"
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 #include "api/routing/request_majority.h"
+#include "api/serving/currency.h"
 #include "base/metrics.h"
 #include "storage/groups/group_role.h"
 #include "storage/groups/groups.h"

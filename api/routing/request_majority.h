@@ -8,7 +8,7 @@
 #ifndef API_ROUTING_REQUEST_MAJORITY_H
 #define API_ROUTING_REQUEST_MAJORITY_H
 
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 #include "storage/groups/group_role.h"
 
 /* Notes that the answer depends on the state of the secret `name`, or of the whole group if `name`

@@ -1,7 +1,7 @@
 #include "api/routing/request_member.h"
 
-#include "api/currency.h"
-#include "api/request_watch.h"
+#include "api/pipeline/request_watch.h"
+#include "api/serving/currency.h"
 #include "net/member_headers.h"
 #include "storage/groups/group_quorum.h"
 

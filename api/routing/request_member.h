@@ -3,7 +3,7 @@
 #ifndef API_ROUTING_REQUEST_MEMBER_H
 #define API_ROUTING_REQUEST_MEMBER_H
 
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 
 /* Returns true if the request asks for a current member, and this region is not one. */
 bool request_needs_other_member(const struct request *request);

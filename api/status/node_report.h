@@ -3,7 +3,7 @@
 #ifndef API_STATUS_NODE_REPORT_H
 #define API_STATUS_NODE_REPORT_H
 
-#include "api/health.h"
+#include "api/serving/health.h"
 #include "cluster/raft/node.h"
 #include "model/json_struct.h"
 

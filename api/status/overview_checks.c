@@ -1,7 +1,7 @@
 #include "api/status/overview_checks.h"
 
-#include "api/health.h"
 #include "api/identity_home.h"
+#include "api/serving/health.h"
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
 #include "api/status/telemetry.h"

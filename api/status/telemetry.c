@@ -1,9 +1,9 @@
 #include "api/status/telemetry.h"
 
-#include "api/currency.h"
-#include "api/health.h"
 #include "api/request_metrics.h"
 #include "api/response.h"
+#include "api/serving/currency.h"
+#include "api/serving/health.h"
 #include "api/status/backup_report.h"
 #include "api/status/census.h"
 #include "api/status/group_summary.h"

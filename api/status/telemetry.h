@@ -2,7 +2,7 @@
  *
  *   GET /metrics   Prometheus' text (base/metrics.def)
  *   GET /status    JSON: the node, its group, its log, its disk
- *   and what api/health.h answers, with reasons
+ *   and what api/serving/health.h answers, with reasons
  *
  * Nothing here names a secret or an account. The listener has no TLS and asks for no credentials:
  * it listens on loopback, unless the operator says otherwise. */

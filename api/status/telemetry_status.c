@@ -1,5 +1,5 @@
 /* The body of GET /status. */
-#include "api/health.h"
+#include "api/serving/health.h"
 #include "api/status/backup_report.h"
 #include "api/status/telemetry.h"
 #include "model/json_text.h"

@@ -1,8 +1,8 @@
 /* Passes the requests for services that Redoubt lacks to another emulator (--other-services). They
  * do not depend on our regions, so neither a fault nor a reset concerns them. */
-#include "api/health.h"
 #include "api/operations/op_route.h"
 #include "api/protocol/wire.h"
+#include "api/serving/health.h"
 #include "net/http_call.h"
 #include "server/dev/test/front_internal.h"
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "api/listeners/peer_listener.h"
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "tests/unit/api/pipeline_rig.h"

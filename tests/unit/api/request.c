@@ -14,13 +14,13 @@
 #include <unistd.h>
 
 #include "api/access/authenticate.h"
-#include "api/forward.h"
-#include "api/health.h"
 #include "api/listeners/peer_listener.h"
 #include "api/peer_status.h"
+#include "api/pipeline/forward.h"
 #include "api/protocol/error_body.h"
 #include "api/protocol/wire.h"
 #include "api/response.h"
+#include "api/serving/health.h"
 #include "base/limits.h"
 #include "model/json_text.h"
 #include "tests/unit/support/peer_names.h"

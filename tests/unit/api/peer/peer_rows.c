@@ -12,10 +12,10 @@
 #include "api/peer/settings_endpoint.h"
 #include "api/peer/snapshot_endpoint.h"
 #include "api/peer/touch_endpoint.h"
-#include "api/request_state.h"
-#include "api/status/currency_check.h"
+#include "api/pipeline/request_state.h"
+#include "api/serving/currency_check.h"
+#include "api/serving/vitals.h"
 #include "api/status/overview_checks.h"
-#include "api/status/vitals.h"
 #include "tests/unit/support/admin_ops_fake.h"
 #include "tests/unit/support/open_keyring.h"
 

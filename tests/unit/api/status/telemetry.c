@@ -2,8 +2,8 @@
  * process, and how a request is counted. */
 #include "api/status/telemetry.h"
 
-#include "api/health.h"
 #include "api/request_metrics.h"
+#include "api/serving/health.h"
 #include "base/metrics_inner.h"
 
 #include <setjmp.h>

@@ -2,8 +2,8 @@
  * not sign, admit the caller, and choose the node that runs the operation. */
 #include "api/admin_effects.h"
 #include "api/node_trust.h"
+#include "api/pipeline/request_state.h"
 #include "api/request_audit.h"
-#include "api/request_state.h"
 #include "api/task.h"
 #include "base/log.h"
 #include "base/metrics.h"

@@ -7,11 +7,11 @@
  *
  * A refusal in a later pass is held back until the request's time is up. An earlier refusal would
  * tell the caller when the secret has changed. */
-#ifndef API_REQUEST_WATCH_H
-#define API_REQUEST_WATCH_H
+#ifndef API_PIPELINE_REQUEST_WATCH_H
+#define API_PIPELINE_REQUEST_WATCH_H
 
 #include "api/feed/watch_pass.h"
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 
 /* The state that outlasts a pass. The times are monotonic, and 0 until they are known. */
 struct watch_clock {

@@ -1,10 +1,10 @@
 /* Knows whether this node's region is a current member of its failover groups (docs/balancers.md).
  *
  * The region's leader reaches the verdict (replication/groups/group_currency.h), and
- * api/status/currency_check.h brings it to every node. Any thread may call these functions, and all
- * of them but currency_update accept NULL, which is always current. */
-#ifndef API_CURRENCY_H
-#define API_CURRENCY_H
+ * api/serving/currency_check.h brings it to every node. Any thread may call these functions, and
+ * all of them but currency_update accept NULL, which is always current. */
+#ifndef API_SERVING_CURRENCY_H
+#define API_SERVING_CURRENCY_H
 
 #include "base/world.h"
 #include "replication/groups/group_currency.h"

@@ -1,6 +1,6 @@
-#include "api/health.h"
+#include "api/serving/health.h"
 
-#include "api/currency.h"
+#include "api/serving/currency.h"
 #include "model/json_text.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The steps NOTE_READ and AWAIT_NOTE, which store LastAccessedDate when a secret is read for the
  * first time on a day. */
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 #include "base/log.h"
 
 /* Only the leader can store the date, so a follower forwards the whole request. If forwarding or

@@ -1,7 +1,7 @@
 /* Encodes a request and its origin for forwarding to the leader or to another region. These
  * functions are pure. forward.c also has the steps FORWARD and AWAIT_PEER. */
-#ifndef API_FORWARD_H
-#define API_FORWARD_H
+#ifndef API_PIPELINE_FORWARD_H
+#define API_PIPELINE_FORWARD_H
 
 #include "api/access/directory_position.h"
 #include "api/http/http_parse.h"

@@ -1,7 +1,7 @@
 /* Keeps service->currency up to date. The leader reads its own verdict, and a follower asks the
  * leader for it twice a second. A region that is in no failover group makes no call. */
-#ifndef API_STATUS_CURRENCY_CHECK_H
-#define API_STATUS_CURRENCY_CHECK_H
+#ifndef API_SERVING_CURRENCY_CHECK_H
+#define API_SERVING_CURRENCY_CHECK_H
 
 #include "api/request.h"
 

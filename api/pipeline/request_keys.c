@@ -1,4 +1,4 @@
-#include "api/request_keys.h"
+#include "api/pipeline/request_keys.h"
 
 #include "api/protocol/admin_wire.h"
 

@@ -1,10 +1,10 @@
-#include "api/status/currency_check.h"
+#include "api/serving/currency_check.h"
 
-#include "api/currency.h"
 #include "api/group_monitor.h"
 #include "api/identity_home.h"
 #include "api/request_regions.h"
 #include "api/response.h"
+#include "api/serving/currency.h"
 #include "base/log.h"
 #include "cluster/scheduler/scheduler.h"
 #include "replication/shipper.h"

@@ -1,4 +1,4 @@
-#include "api/currency.h"
+#include "api/serving/currency.h"
 
 #include "base/check.h"
 

@@ -1,4 +1,4 @@
-#include "api/request_watch.h"
+#include "api/pipeline/request_watch.h"
 
 #include "api/response.h"
 #include "api/watch_hub.h"

@@ -6,9 +6,9 @@
  *   GET /health   the same as JSON, with region and role
  *
  * With the query "current", the last two also fail while the region is not current
- * (api/currency.h). HEAD and OPTIONS get the same status without a body. */
-#ifndef API_HEALTH_H
-#define API_HEALTH_H
+ * (api/serving/currency.h). HEAD and OPTIONS get the same status without a body. */
+#ifndef API_SERVING_HEALTH_H
+#define API_SERVING_HEALTH_H
 
 #include "api/request.h"
 

@@ -1,21 +1,21 @@
 #include "api/request.h"
 
-#include "api/currency.h"
-#include "api/forward.h"
-#include "api/health.h"
 #include "api/node_trust.h"
 #include "api/peer_status.h"
+#include "api/pipeline/forward.h"
+#include "api/pipeline/request_state.h"
 #include "api/protocol/cure.h"
 #include "api/protocol/error_body.h"
 #include "api/protocol/rest.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_metrics.h"
-#include "api/request_state.h"
 #include "api/response.h"
 #include "api/routing/request_current.h"
 #include "api/routing/request_groups.h"
 #include "api/routing/request_majority.h"
 #include "api/routing/request_member.h"
+#include "api/serving/currency.h"
+#include "api/serving/health.h"
 #include "api/unserved.h"
 #include "base/log.h"
 #include "base/shifted_world.h"
@@ -32,7 +32,7 @@ struct step_row {
 #define TO(symbol) (1u << AT_##symbol)
 static const struct step_row step_rows[] = {
 #define X(symbol, function, next) [AT_##symbol] = {(function), (next)},
-#include "api/request_steps.def"
+#include "api/pipeline/request_steps.def"
 #undef X
 };
 

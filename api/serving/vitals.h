@@ -1,9 +1,9 @@
 /* A thread that checks what the Raft node cannot check itself: whether the HTTP workers and the
  * peer client still run, whether the leader's peer port is reachable, and whether this node's clock
  * agrees with those of the other nodes. It publishes its findings in service->vitals. It also runs
- * the check of api/status/currency_check.h. */
-#ifndef API_STATUS_VITALS_H
-#define API_STATUS_VITALS_H
+ * the check of api/serving/currency_check.h. */
+#ifndef API_SERVING_VITALS_H
+#define API_SERVING_VITALS_H
 
 #include "api/http/http_server.h"
 #include "api/request.h"

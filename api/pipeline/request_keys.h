@@ -1,9 +1,9 @@
 /* Puts a request's open questions about KMS keys to the keys' regions (api/access/key_questions.h).
  * Worker threads. */
-#ifndef API_REQUEST_KEYS_H
-#define API_REQUEST_KEYS_H
+#ifndef API_PIPELINE_REQUEST_KEYS_H
+#define API_PIPELINE_REQUEST_KEYS_H
 
-#include "api/request_state.h"
+#include "api/pipeline/request_state.h"
 
 /* Sends the request's unanswered questions about KMS keys to the keys' regions, in parallel. The
  * operation's result is discarded, because it assumed that every key allows the call. The step

@@ -1,8 +1,8 @@
-#include "api/status/vitals.h"
+#include "api/serving/vitals.h"
 
-#include "api/health.h"
 #include "api/response.h"
-#include "api/status/currency_check.h"
+#include "api/serving/currency_check.h"
+#include "api/serving/health.h"
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/shifted_world.h"

@@ -1,10 +1,10 @@
 /* The state of one request, private to the pipeline. request.c runs the steps, which are in
  * request_*.c and forward.c. Worker's thread only. */
-#ifndef API_REQUEST_STATE_H
-#define API_REQUEST_STATE_H
+#ifndef API_PIPELINE_REQUEST_STATE_H
+#define API_PIPELINE_REQUEST_STATE_H
 
 #include "api/access/key_questions.h"
-#include "api/forward.h"
+#include "api/pipeline/forward.h"
 #include "api/protocol/wire.h"
 #include "api/request.h"
 #include "api/routing/route.h"
@@ -15,7 +15,7 @@
 
 enum step {
 #define X(symbol, function, next) AT_##symbol,
-#include "api/request_steps.def"
+#include "api/pipeline/request_steps.def"
 #undef X
     AT_DONE
 };
@@ -247,7 +247,7 @@ MUSTCHECK bool request_retries_home(struct request *request);
 /* --- the steps --- */
 
 #define X(symbol, function, next) enum step_result function(struct request *request);
-#include "api/request_steps.def"
+#include "api/pipeline/request_steps.def"
 #undef X
 
 #endif
