@@ -6,7 +6,7 @@ foreach(what names_again writes both taken)
   suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full ${SPIN})
 endforeach()
 suite_test(spec/planted COMMAND ${CHECK} planted ${CMAKE_C_COMPILER} RELEASE all ${SPIN})
-foreach(what groups recovery identities members witness)
+foreach(what groups recovery identities members witness doubt)
   suite_test(spec/${what}_planted COMMAND ${CHECK} ${what}_planted ${CMAKE_C_COMPILER} RELEASE all ${SPIN})
 endforeach()
 foreach(what switchover failovers pages snapshot majority restart three_commands rewinds failing_items late_messages restore restore_decline restore_failover
@@ -14,7 +14,7 @@ foreach(what switchover failovers pages snapshot majority restart three_commands
         majority_late_pages majority_pipeline majority_elections power_cut rollback heir rebuild identities witness witness_restart witness_lies)
   suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full ${SPIN})
 endforeach()
-foreach(what identities_deltas members_promotion members_replacement)
+foreach(what identities_deltas members_promotion members_replacement doubt_losses)
   suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full ${SPIN})
 endforeach()
 # These are the configurations in BEYOND_CI of check.py.

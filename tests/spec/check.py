@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""Checks the models in replication/spec: replication.pml for links, and groups.pml, members.pml and identities.pml for failover groups.
+"""Checks the models in replication/spec: replication.pml for links, and groups.pml, members.pml, identities.pml and doubt.pml for failover groups.
 
     check.py names            every transition of each model is a function of the code, every constant one of its enums
     check.py WHAT CC          every state of the configuration WHAT, with the C compiler CC for the verifier that SPIN makes
     check.py planted CC       each planted bug of replication.pml is found
-    check.py SET_planted CC   each planted bug of a set is found: groups, recovery and witness (all in groups.pml), members or identities
+    check.py SET_planted CC   each planted bug of a set is found: groups, recovery and witness (all in groups.pml), members, identities or doubt
 
 A claim that fails is told as the shortest way to it.
 """
@@ -17,7 +17,7 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LINKS = ROOT / "replication" / "spec" / "replication.pml"
 # The name of a configuration of these models begins with the model's name.
-GROUP_MODELS = {name: LINKS.with_name(f"{name}.pml") for name in ("groups", "members", "identities")}
+GROUP_MODELS = {name: LINKS.with_name(f"{name}.pml") for name in ("groups", "members", "identities", "doubt")}
 
 TRUSTED = dict(MAJORITY=1, TRUSTS_RESTARTS=1)
 WITNESS = dict(MAJORITY=1, WITNESS=1)
@@ -65,6 +65,7 @@ CONFIGURATIONS = {
     "groups_witness_restart": dict(TRUSTED, WITNESS=1, RESTARTS=1, FAILOVERS=1, WRITES=1),
     "groups_witness_lies": dict(WITNESS, LIES=2, FAILOVERS=2, WRITES=3),
     "identities_deltas": dict(CHANGES=2, CANDIDACIES=1),
+    "doubt_losses": dict(LOSSES=2, RESTARTS=2),
     # In members.pml, a set of regions has a bit for each region.
     "members_promotion": dict(VOTERS=0b0011, JOINING=0b0100, RESTORABLE=0b0111),
     "members_replacement": dict(JOINING=0b1000, REMOVALS=1, REMOVABLE=0b0010, CANDIDATES=0b0100),
@@ -193,7 +194,10 @@ WITNESS_PLANTED = {
     "WITNESS_COMPLETE_TRUSTED": "groups_witness_lies",
     "SEALED_EPOCH_IGNORED": "groups_witness_lies",
 }
+DOUBT_PLANTED = dict.fromkeys(("ANY_PEER_RELEASES", "NEVER_RELEASED", "ANY_PEER_SETTLES", "RETURNED_GROUP_SETTLES", "ANSWER_BEFORE_JOIN",
+                               "RESTART_FORGETS"), "doubt_losses")
 PLANTED_BY_COMMAND = {
+    "doubt_planted": DOUBT_PLANTED,
     "planted": PLANTED,
     "groups_planted": GROUPS_PLANTED,
     "recovery_planted": RECOVERY_PLANTED,
