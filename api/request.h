@@ -1,5 +1,5 @@
-/* The request pipeline. One loop (request.c) runs each request through a sequence of steps.
- * request_steps.def lists all steps and transitions. The usual paths are:
+/* The request pipeline. One loop (pipeline/request.c) runs each request through a sequence of
+ * steps. request_steps.def lists all steps and transitions. The usual paths are:
  *
  *   every request   ROUTE -> AUTHENTICATE -> THROTTLE -> DECODE -> BARRIER, then one of
  *   a read          [AWAIT_READ ->] RUN
@@ -67,6 +67,7 @@ struct group_monitor;
 struct backup_manager;
 struct console_links;
 struct currency;
+struct recovery;
 struct shipper;
 struct sign_in_calls;
 struct telemetry;
@@ -79,6 +80,7 @@ struct vitals {
     _Atomic uint64_t checked_ms; /* monotonic; 0 while no check runs */
     atomic_bool has_stuck_thread;
     atomic_bool misses_leader;       /* calls to the leader's peer port fail */
+    atomic_bool is_refused;          /* the other nodes do not count this one as a member */
     atomic_bool has_wrong_clock;     /* most other nodes disagree with this node's clock */
     _Atomic int64_t clock_offset_ms; /* how far this node's clock is ahead of theirs */
 };
@@ -103,17 +105,18 @@ struct service {
     struct vitals vitals;
     struct currency *currency; /* NULL: the region always counts as current */
     struct peer_client *peers;
-    struct shipper *shipper;            /* answers the probes of failover groups */
-    struct scheduler *scheduler;        /* runs the background jobs; may be NULL */
-    _Atomic uint64_t *calls;            /* counts requests for the shipper; may be NULL */
-    struct ship_board *board;           /* the replication status of each peer region */
-    struct link_faults *faults;         /* NULL: fault injection is off */
-    struct test_controls *test;         /* NULL except in a node of `redoubt dev --test` */
-    struct due_board *due_board;        /* see api/due_board.h; NULL unless `test` is set */
-    const char *dev_socket;             /* the socket of the parent `redoubt dev`, or NULL */
-    struct peer_regions *regions;       /* NULL: the region has no peers */
-    struct confirmation *confirmation;  /* see request_regions.h; NULL: reads do not wait */
-    atomic_bool awaits_identities;      /* the node is not ready; see server/readiness.h */
+    struct shipper *shipper;      /* answers the probes of failover groups */
+    struct scheduler *scheduler;  /* runs the background jobs; may be NULL */
+    _Atomic uint64_t *calls;      /* counts requests for the shipper; may be NULL */
+    struct ship_board *board;     /* the replication status of each peer region */
+    struct link_faults *faults;   /* NULL: fault injection is off */
+    struct test_controls *test;   /* NULL except in a node of `redoubt dev --test` */
+    struct due_board *due_board;  /* see api/due_board.h; NULL unless `test` is set */
+    const char *dev_socket;       /* the socket of the parent `redoubt dev`, or NULL */
+    struct peer_regions *regions; /* NULL: the region has no peers */
+    struct recovery *recovery;    /* may be NULL while `doubts` is 0 */
+    _Atomic uint64_t doubts;      /* the reasons of serving.def that concern the region's doubt */
+    _Atomic uint64_t starting_until_ms; /* monotonic; the end of the wait for the peers */
     atomic_bool has_key_receivers;      /* see jobs/key_copy_sender.h */
     atomic_bool forward;                /* forward requests that are signed for other regions */
     atomic_bool keeps_names;            /* an incoming replica may not overwrite a local secret */

@@ -12,7 +12,11 @@
 enum { HEADERS_MAX = 768 };
 
 /* Responses carry values and credentials, and a presigned GET is cacheable by default. */
-#define NO_STORE "Cache-Control: no-store\r\n"
+#define NO_STORE    "Cache-Control: no-store\r\n"
+
+/* Current SDKs make all their attempts within 0.15 s, unless this header names a delay in
+ * milliseconds. The shipped HAProxy needs up to 1.2 s to drop a node. */
+#define RETRY_AFTER "x-amz-retry-after: 1500\r\n"
 
 static size_t write_age(char *out, size_t size, const char *name, uint64_t ms) {
     return ms == UINT64_MAX ? format_text(out, size, "%s: unknown\r\n", name)
@@ -37,6 +41,9 @@ static void headers_write(char out[HEADERS_MAX], const struct response *response
     }
     if (response->is_behind) {
         len += write_age(out + len, HEADERS_MAX - len, MEMBER_BEHIND_HEADER, response->behind_ms);
+    }
+    if (response->delays_retry) {
+        len += format_text(out + len, HEADERS_MAX - len, RETRY_AFTER);
     }
     if (response->position != NULL) {
         len += format_text(out + len, HEADERS_MAX - len, MEMBER_POSITION_HEADER ": %s\r\n",

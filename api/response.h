@@ -26,6 +26,7 @@ struct response {
     const char *consistency;   /* x-redoubt-consistency unless `is_stale`, or NULL */
     bool is_behind;            /* the region is not current, and may lag by `behind_ms` */
     uint64_t behind_ms;        /* UINT64_MAX: not known */
+    bool delays_retry;         /* SDKs should wait until a balancer has noticed this node's state */
     const char *position;      /* MEMBER_POSITION_HEADER, or NULL */
     bool is_xml;
     bool is_plain_json;  /* instead of XML */

@@ -1,7 +1,7 @@
 #include "api/watch_hub.h"
 
 #include "api/request.h"
-#include "api/serving/currency.h"
+#include "api/serving/verdict.h"
 #include "base/metrics.h"
 #include "storage/recent_changes.h"
 
@@ -279,8 +279,8 @@ void watch_hub_notify_groups(struct watch_hub *hub) {
 /* --- the node's health --- */
 
 static bool can_serve(const struct service *service) {
-    return node_age_ms(service->node) < LEADERLESS_MS && !keyring_is_sealed(service->keyring) &&
-           (service->trail == NULL || trail_is_working(service->trail)) &&
+    return node_age_ms(service->node) < LEADERLESS_MS &&
+           serving_verdict(service, NULL, STOPS_ALL | STOPS_SIGNED | HOLDS_CLIENTS) == NULL &&
            (!node_lacks_room(service->node) || node_is_leader(service->node));
 }
 
@@ -288,7 +288,7 @@ static bool can_serve(const struct service *service) {
  * positions of idle watchers stay within the history. */
 static void on_tick(void *arg) {
     struct watch_lane *lane = arg;
-    const bool is_current = currency_holds(lane->hub->service->currency);
+    const bool is_current = serving_verdict(lane->hub->service, NULL, LAGS) == NULL;
     /* Watchers are released once, so that they can leave. The last living region keeps them. */
     const bool has_lapsed = lane->was_current && !is_current;
 
@@ -452,7 +452,7 @@ enum errc watch_hub_park(struct watch_hub *hub, struct watcher *watcher,
     lane->shares[watcher->caller % CALLER_BUCKETS].n_watchers++;
     lane->shares[watcher->caller % CALLER_BUCKETS].large_bytes += watcher->charge;
     link_keys(watcher, keys, n_keys);
-    lane->was_current = lane->was_current || currency_holds(hub->service->currency);
+    lane->was_current = lane->was_current || serving_verdict(hub->service, NULL, LAGS) == NULL;
     atomic_fetch_add(&lane->n_watchers, 1);
     metric_add(METRIC_FEED_WATCHERS, 1);
     start_waiting(watcher);

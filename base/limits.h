@@ -344,7 +344,7 @@ enum {
     LIMIT_LOG_STRETCH = 4,
     LIMIT_UNCOMMITTED = 32 * 1024 * 1024, /* soft: entries of a leader that no majority has yet */
     /* Some round trips between continents, with a handshake. */
-    LIMIT_CONFIRMATION_MS = 1500,  /* api/request_regions.h */
+    LIMIT_CONFIRMATION_MS = 1500,  /* a region that starts waits so long for its peers */
     LIMIT_ELECTION_WAIT_MS = 5000, /* a request waits so long for a leader */
     LIMIT_ENTRIES_AHEAD = 4, /* full entries of a leader's clients that are on their way together */
     /* Commands for first reads of a day that other readers can wait for: twice what a log entry

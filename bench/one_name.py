@@ -3,7 +3,7 @@
 
     bench/one_name.py [--faults kill pause cut link one-way] [--victims primary member]
 
-Each region is one node on this machine, in a group with `--acks majority --automatic`. The clients are boto3 with its default retries and timeouts,
+Each region is one node on this machine, in a group with `--acks majority --automatic`. The clients are a current boto3 with its defaults,
 and reach each region without delay. Six clients write in turn, and three read what the first one writes. A second after the fault, an access key
 that three further clients use is deactivated. A program under `redoubt run --watch` gets a new value every three seconds.
 The reference is the rate of the same clients before the fault. REDOUBT_BINARY names another program than build/redoubt."""
@@ -15,12 +15,16 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-import botocore.exceptions
-
 from deployment import AWAY, OTHER, PRIMARY, REGIONS, ROOT, begin, eventually
-from test_balancers import balanced  # deployment has put its folder on the path
-from test_group_automatic import NAME
-from test_one_name import environment, program
+import current_sdk  # deployment has put its folder on the path
+
+subprocess.run([ROOT / "scripts" / "deps", "build", "haproxy", "python3-pytest", "python3-venv"], check=True)
+current_sdk.use()
+
+import botocore.exceptions  # noqa: E402
+from test_balancers import balanced  # noqa: E402
+from test_group_automatic import NAME  # noqa: E402
+from test_one_name import environment, program  # noqa: E402
 
 FAULTS = "kill", "pause", "cut", "link", "one-way"
 VICTIMS = {"primary": PRIMARY, "member": AWAY}
@@ -137,7 +141,6 @@ def main() -> None:
     parser.add_argument("--faults", nargs="+", choices=FAULTS, default=FAULTS)
     parser.add_argument("--victims", nargs="+", choices=VICTIMS, default=list(VICTIMS))
     options = parser.parse_args()
-    subprocess.run([ROOT / "scripts" / "deps", "build", "haproxy", "python3-pytest"], check=True)
     begin()
     print("                 failed  no write  one client  rate before  after  old value  old right  older restarts")
     for fault, victim in itertools.product(options.faults, options.victims):

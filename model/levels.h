@@ -95,6 +95,8 @@ enum {
 enum {
     /* A version records that it is under another KMS key than its secret names. */
     LEVEL_OF_FORMER_KEYS = 13,
+    /* A contact records that the peer has shown this region a loss of data. */
+    LEVEL_OF_LOSS_MARKS = 13,
     /* A failover group records that it is older than kept names. */
     LEVEL_OF_OLD_GROUP_MARKS = 13,
     /* The region repairs a rotation's schedule that a wrong clock has moved into the future. */

@@ -241,6 +241,20 @@ static void record_response(const struct sender *sender, const struct buf *respo
     proposal_free(proposal);
 }
 
+/* The answer counts only after the standing, which may show that this region has lost data. */
+static void take_response(struct sender *sender, const struct buf *response) {
+    const struct job_host *host = sender->host;
+    char names[REGION_LIST] = "";
+    const bool is_answer =
+        wants_groups(sender) && group_discovery_join(sender->job, response, names);
+
+    record_response(sender, response);
+    sender->knows_groups |= is_answer;
+    if (is_answer && host->groups_named_cb != NULL && job_may_continue(sender->job)) {
+        host->groups_named_cb(host->groups_named_arg, sender->peer, names);
+    }
+}
+
 /* ---- The job ---- */
 
 /* A new region cannot record a response before its first command, so it must ask again soon. */
@@ -279,10 +293,7 @@ static unsigned send_batch(struct sender *sender) {
         rest_ms = sender->away_ms;
     } else {
         end_outage(sender);
-        if (wants_groups(sender)) {
-            sender->knows_groups = group_discovery_join(sender->job, &call->response);
-        }
-        record_response(sender, &call->response);
+        take_response(sender, &call->response);
         rest_ms = is_hello               ? sender->hello_ms
                   : was_away             ? 0
                   : complete.waiting > 0 ? LIMIT_WATERMARKS_BUSY_MS

@@ -47,8 +47,9 @@ static enum errc ask_socket(struct server *server, bool is_live_enough, struct e
         return code;
     }
     /* A node of a former release reports no reason. */
-    reason = report.not_ready[0] != '\0' ? report.not_ready
-                                         : health_reason(&report.status, report.status.is_sealed);
+    reason = report.not_ready[0] != '\0'
+                 ? report.not_ready
+                 : serving_explain_status(&report.status, report.status.is_sealed);
     return reason == NULL ? OK : err_set(err, ERR_UNAVAILABLE, "not ready: %s", reason);
 }
 

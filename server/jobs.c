@@ -1,6 +1,7 @@
 #include "server/jobs.h"
 
 #include "api/copies/copier.h"
+#include "api/serving/recovery.h"
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
 #include "jobs/access_day_sender.h"
@@ -8,9 +9,11 @@
 #include "jobs/key_copy_sender.h"
 #include "jobs/key_syncer.h"
 #include "jobs/key_use_recorder.h"
+#include "jobs/recovery_keeper.h"
 #include "jobs/witness_settings.h"
 #include "replication/backlog.h"
 #include "replication/watermarks.h"
+#include "server/duplicates.h"
 #include "server/subsystems.h"
 
 static struct job_options options_of(const struct parts *parts) {
@@ -42,7 +45,9 @@ void jobs_start(struct parts *parts) {
                                   .peers = service->peers,
                                   .regions = service->regions,
                                   .shares_identities = service->identity_home != NULL,
-                                  .is_witness = service->is_witness};
+                                  .is_witness = service->is_witness,
+                                  .groups_named_cb = recovery_note_answer,
+                                  .groups_named_arg = service};
     const struct job_binding bindings[JOB_KINDS] = {
         [JOB_ACCESS_DAYS] = {access_days_job, service},
         [JOB_BACKLOG] = {backlog_job, service->board},
@@ -50,6 +55,7 @@ void jobs_start(struct parts *parts) {
         [JOB_COMPARISONS] = {anti_entropy_job, &options->comparisons},
         [JOB_COPIES] = {copier_job, service},
         [JOB_DUE_WORK] = {service->test != NULL ? due_work_job : NULL, &options->due_work},
+        [JOB_DUPLICATES] = {service->test == NULL ? duplicates_job : NULL, parts},
         [JOB_EXPIRY] = {expiry_job, &options->expiry},
         [JOB_IDENTITY_KEEPER] = {identity_keeper_job, service},
         [JOB_KEY_COPIES] = {key_copies_job, service},
@@ -57,6 +63,7 @@ void jobs_start(struct parts *parts) {
         [JOB_LINK_PROBES] = {link_probes_job, NULL},
         [JOB_OWN_KEY_USES] = {own_key_uses_job, service},
         [JOB_PEER_KEY_USES] = {peer_key_uses_job, service},
+        [JOB_RECOVERY] = {recovery_keeper_job, service},
         [JOB_ROTATIONS] = {runner_job, parts->runner},
         [JOB_SAMPLES] = {census_samples_job, parts->telemetry.census},
         [JOB_WATERMARKS] = {watermarks_job, service->board},

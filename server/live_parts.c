@@ -1,6 +1,7 @@
 #include "server/live_parts.h"
 
 #include "api/http/http_server.h"
+#include "api/serving/verdict.h"
 #include "api/sign_in_calls.h"
 #include "backup/manager/backup_manager.h"
 #include "base/self.h"
@@ -61,6 +62,11 @@ static enum errc check_certificates(struct parts *parts, const struct config *ne
 /* --- backups --- */
 
 /* The manager is needed even without [backup] target, because a request can name a target. */
+/* The backup of a region that has lost its data would become the newest one. */
+static bool are_backups_held(const void *service) {
+    return serving_verdict(service, NULL, HOLDS_JOBS) != NULL;
+}
+
 enum errc live_parts_new_backups(struct parts *parts, const struct config *config,
                                  struct backup_manager **ret, struct err *err) {
     const struct service *service = &parts->service;
@@ -85,6 +91,8 @@ enum errc live_parts_new_backups(struct parts *parts, const struct config *confi
         .log_interval_ms = (uint64_t)config->backup_log_interval_ms,
         .check_interval_ms = (uint64_t)config->backup_check_interval * 1000,
         .verify_interval_ms = (uint64_t)config->backup_verify_interval * 1000,
+        .is_held_cb = are_backups_held,
+        .is_held_arg = service,
     };
     struct err why;
     const enum errc code = backup_manager_new(&options, ret, &why);

@@ -1,5 +1,6 @@
 #include "server/reload.h"
 
+#include "api/serving/verdict.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "server/certificate_check.h"
@@ -137,8 +138,9 @@ static bool read_stored(struct parts *parts, struct shared_settings *ret) {
     if (parts->service.is_witness) {
         return settings_board_read_received(&parts->settings_board, ret);
     }
-    struct view *view =
-        atomic_load(&parts->service.awaits_identities) ? NULL : view_new(parts->service.engine);
+    struct view *view = serving_verdict(&parts->service, NULL, LACKS_SETTINGS) != NULL
+                            ? NULL
+                            : view_new(parts->service.engine);
     const bool is_read =
         view != NULL && shared_settings_read(view, parts->config->region, ret) == OK;
 

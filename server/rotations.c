@@ -2,6 +2,7 @@
 
 #include "api/due_board.h"
 #include "api/service_event.h"
+#include "api/serving/verdict.h"
 #include "base/limits.h"
 #include "base/shifted_world.h"
 #include "server/config/function_file.h"
@@ -59,7 +60,9 @@ static void on_told(void *arg, const struct rotation_event *event) {
 static bool is_held(void *arg) {
     const struct service *service = arg;
 
-    return atomic_load(&service->due_board->accepted_shift_ms) != world_shift_ms(service->world);
+    return serving_verdict(service, NULL, HOLDS_JOBS) != NULL ||
+           (service->test != NULL &&
+            atomic_load(&service->due_board->accepted_shift_ms) != world_shift_ms(service->world));
 }
 
 struct runner *rotations_runner(const struct service *service, const struct config *config) {
@@ -81,7 +84,7 @@ struct runner *rotations_runner(const struct service *service, const struct conf
         .parallel = (unsigned)config->rotation_parallel,
         .paced_commits = service->test == NULL ? LIMIT_ROTATION_PACED_COMMITS : 0,
         .keeps_priority = service->test != NULL,
-        .is_held_cb = service->test != NULL ? is_held : NULL};
+        .is_held_cb = is_held};
 
     return runner_new(&options);
 }

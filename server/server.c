@@ -12,10 +12,11 @@
 #include "server/config/members_file.h"
 #include "server/config/stored_settings.h"
 #include "server/dev/test/test_node.h"
+#include "server/duplicates.h"
 #include "server/node/node_rebuild.h"
-#include "server/readiness.h"
 #include "server/reload.h"
 #include "server/subsystems.h"
+#include "server/test_start.h"
 #include "server/watchdog.h"
 
 #include <errno.h>
@@ -87,7 +88,7 @@ static int failed_status(bool is_configured, enum errc code) {
 static bool run_once(struct config *config, struct link_faults *faults, struct test_node *test,
                      struct root_key_cache *root_key_cache, int *ret_status) {
     struct parts parts;
-    struct readiness readiness = {.parts = NULL};
+    struct test_start test_start = {.service = &parts.service, .test = test};
     struct installer *fetched = NULL;
     const char *id;
     struct err err;
@@ -98,7 +99,7 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
     subsystems_init(&parts, config, faults, test != NULL ? test->controls : NULL, root_key_cache);
     parts.opened_store = test != NULL ? &test->store : NULL;
     n = subsystems_start(&parts, &code, &err);
-    if (code != OK && stored_settings_are_used(config)) {
+    if (code != OK && !parts.is_copy && stored_settings_are_used(config)) {
         /* A stored setting must not keep a node down. The running node tries each one again. */
         LOG_WARN("server.stored_settings_skipped", F_STR("error", err.message));
         subsystems_stop(&parts, n);
@@ -114,14 +115,15 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
     live_settings_note(&parts.live, config);
     LOG_INFO("server.started", F_STR("api", config->api_listen),
              F_STR("peer", config->peer_listen));
-    readiness_start(&readiness, &parts, test);
-    if (test == NULL) {
+    if (test != NULL) {
+        test_start_begin(&test_start);
+    } else {
         full_disk_exit_by_restart(); /* a forked node cannot execute itself again */
     }
     watchdog_watch(&parts.service);
     number = wait_for_end(&parts);
     watchdog_watch(NULL);
-    ticker_join(&readiness.ticker);
+    ticker_join(&test_start.ticker);
     full_disk_exit_with(failed_status(true, ERR_DISK_FULL));
     LOG_INFO("server.stopping", F_I64("signal", number));
     if (number == SIGUSR2 && installer_fetched(parts.installer, &id) != NULL) {
@@ -133,6 +135,11 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
     if (fetched != NULL) {
         node_install(config, fetched);
         installer_free(fetched);
+    }
+    if (parts.is_copy) {
+        LOG_ERROR("server.start_failed", F_STR("error", DUPLICATE_REFUSAL));
+        *ret_status = EXIT_FAILURE;
+        return false;
     }
     *ret_status = EXIT_SUCCESS;
     return number == SIGUSR2 || (number == REBUILD && node_rebuild(config));

@@ -9,8 +9,8 @@
 #include "api/listeners/peer_listener.h"
 #include "api/listeners/test_listener.h"
 #include "api/request.h"
-#include "api/request_regions.h"
 #include "api/serving/currency.h"
+#include "api/serving/recovery.h"
 #include "api/serving/vitals.h"
 #include "api/sign_in_calls.h"
 #include "api/status/telemetry.h"
@@ -26,6 +26,7 @@
 #include "cluster/root_key/root_key_manager.h"
 #include "crypto/keyring.h"
 #include "jobs/key_use_recorder.h"
+#include "jobs/recovery_keeper.h"
 #include "net/link_faults.h"
 #include "net/peer_client.h"
 #include "net/resolver.h"
@@ -39,6 +40,7 @@
 #include "server/config/stored_settings.h"
 #include "server/connections.h"
 #include "server/dev/fault.h"
+#include "server/duplicates.h"
 #include "server/live_parts.h"
 #include "server/other_regions.h"
 #include "server/rotations.h"
@@ -193,14 +195,16 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     service->first_reads = first_reads_new();
     service->used_keys = used_keys_new();
     service->currency = currency_new(service->world);
+    service->recovery = recovery_new(service);
     service->group_monitor = group_monitor_new(service->engine, service->currency);
     service->watch_hub = watch_hub_new(service);
     if (service->scheduler == NULL || service->signing_cache == NULL || service->policies == NULL ||
         service->first_reads == NULL || service->used_keys == NULL || service->currency == NULL ||
-        service->group_monitor == NULL || service->watch_hub == NULL) {
+        service->recovery == NULL || service->group_monitor == NULL || service->watch_hub == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
     code = administrators_open(service, err);
+    code = code == OK ? duplicates_check_start(parts, err) : code;
     return code == OK
                ? other_regions_open(service, parts->config, &parts->runner, &parts->others, err)
                : code;
@@ -228,6 +232,7 @@ static void free_service(struct parts *parts) {
     administrators_close(service);
     watch_hub_free(service->watch_hub);
     group_monitor_free(service->group_monitor);
+    recovery_free(service->recovery);
     currency_free(service->currency);
     first_reads_free(service->first_reads);
     used_keys_free(service->used_keys);
@@ -346,6 +351,7 @@ static void on_dirty(void *arg, const char *region) {
 
     if (region == NULL) {
         scheduler_review(parts->service.scheduler);
+        (void)scheduler_hurry(parts->service.scheduler, JOB_RECOVERY);
     }
     if (region == NULL || strcmp(region, COPIES) == 0) {
         scheduler_wake(parts->service.scheduler, JOB_COPIES, NULL);
@@ -371,6 +377,7 @@ static void on_groups(void *arg) {
     group_monitor_notify(parts->service.group_monitor);
     watch_hub_notify_groups(parts->service.watch_hub);
     scheduler_wake(parts->service.scheduler, JOB_IDENTITY_KEEPER, NULL);
+    scheduler_wake(parts->service.scheduler, JOB_RECOVERY, NULL);
     if (!atomic_load(&parts->service.has_key_receivers)) {
         scheduler_wake(parts->service.scheduler, JOB_KEY_COPIES, NULL);
     }
@@ -524,6 +531,7 @@ static void close_telemetry(struct parts *parts) {
 }
 
 static enum errc serve(struct parts *parts, struct err *err) {
+    recovery_keeper_begin(&parts->service);
     enum errc code = peer_client_start(parts->service.peers, err);
 
     if (code == OK) {
@@ -577,9 +585,7 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .test = test,
                     .dev_socket = faults != NULL ? getenv(FAULT_SOCKET_VARIABLE) : NULL,
                     .joins_by_certificate = config->join_by_certificate,
-                    .confirmation = &parts->confirmation,
                     .is_witness = config->is_witness,
-                    .awaits_identities = !config->is_witness,
                     .quotas = &config->quotas,
                     .check_setting = stored_setting_check,
                     .settings = &parts->settings_board},

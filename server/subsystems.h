@@ -3,7 +3,6 @@
 #define SERVER_SUBSYSTEMS_H
 
 #include "api/request.h"
-#include "api/request_regions.h"
 #include "api/status/telemetry.h"
 #include "cluster/root_key/root_key_manager.h"
 #include "crypto/root_key/root_source.h"
@@ -37,7 +36,6 @@ struct parts {
     struct root_source root_source;
     struct certificates certificates;
     struct server_access access; /* holds the service's `api_url` */
-    struct confirmation confirmation;
     struct other_regions others;
     struct http_server *http;
     struct http_server *metrics_http; /* NULL unless the metrics listener has moved */
@@ -54,7 +52,8 @@ struct parts {
     struct telemetry telemetry;
     /* A test node's store that is already open. The server takes it. Either pointer may be NULL. */
     struct engine **opened_store;
-    bool is_configured; /* all files that the configuration names were read */
+    atomic_bool is_copy; /* the server must end; see duplicates.h */
+    bool is_configured;  /* all files that the configuration names were read */
 };
 
 /* Borrows the last four arguments. `faults` and `test` may be NULL. `parts` must not move

@@ -1,6 +1,7 @@
 #include "server/watchdog.h"
 
-#include "api/serving/health.h"
+#include "api/request.h"
+#include "api/serving/verdict.h"
 #include "base/ticker.h"
 #include "server/agent/systemd.h"
 
@@ -24,7 +25,7 @@ static uint64_t feed(void *arg) {
     CHECK(pthread_mutex_lock(&watchdog.lock) == 0);
     if (watchdog.service != NULL) {
         node_status(watchdog.service->node, &status);
-        is_alive = health_stuck_reason(watchdog.service, &status) == NULL;
+        is_alive = serving_verdict(watchdog.service, &status, FAILS_LIVE) == NULL;
     }
     CHECK(pthread_mutex_unlock(&watchdog.lock) == 0);
     if (is_alive) {

@@ -1,5 +1,6 @@
 /* Starts backups and reports on them (backup/manager/backup_manager.h). */
 #include "api/admin/admin.h"
+#include "api/serving/verdict.h"
 #include "api/status/backup_report.h"
 
 #include <string.h>
@@ -45,7 +46,15 @@ static enum errc choose_node(struct task *task) {
 static enum errc create_backup(struct task *task) {
     const struct in *in = task->in;
     struct backup_begun *begun = task->out;
+    const struct obstacle *obstacle =
+        task->site != RUNS_HERE ? serving_verdict(task->service, NULL, HOLDS_JOBS) : NULL;
 
+    if (obstacle != NULL && obstacle->reason != REASON_UNCONFIRMED) {
+        return err_set(
+            task->err, ERR_UNAVAILABLE,
+            "A backup would supersede more complete ones, because %s. See `redoubt status`.",
+            obstacle->sentence);
+    }
     begun->node = task_status(task)->id;
     return backup_manager_create(task->service->backups, admin_text_or_null(in->target),
                                  &begun->backup, task->err);

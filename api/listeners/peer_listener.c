@@ -7,6 +7,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
+#include "api/peer/duplicate_endpoint.h"
 #include "api/peer/key_changes.h"
 #include "api/peer/key_use_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
@@ -19,6 +20,7 @@
 #include "api/pipeline/request_state.h"
 #include "api/response.h"
 #include "api/serving/currency_check.h"
+#include "api/serving/recovery.h"
 #include "api/serving/vitals.h"
 #include "api/status/link_probes.h"
 #include "api/status/overview_checks.h"
@@ -127,6 +129,9 @@ const struct peer_path peer_paths[] = {
     {"POST", LINK_RETRY_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = ping_handle},
     {"POST", PEER_VITALS_PATH, PEER_REGIONS | PEER_NODES | WITNESS_BOTH_WAYS,
      .handle = vitals_handle},
+    {"POST", DUPLICATE_PATH, PEER_REGIONS | PEER_WITNESS, .handle = duplicate_handle},
+    {"POST", DUPLICATE_CHECK_PATH, PEER_TRUSTED | PEER_TO_WITNESS,
+     .handle = duplicate_check_handle},
     {"POST", "/v1/replicate", PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = replicate_handle},
     {"POST", "/v1/replicate/for", PEER_NODES, .handle = replicate_for_handle},
     {"POST", COMPARE_PATH, PEER_REGIONS, .handle = compare_handle},
@@ -169,6 +174,7 @@ const struct peer_path peer_paths[] = {
     {"POST", ACCESS_DAYS_PATH, PEER_TRUSTED, .op = &op_admin_store_access_days},
     {"POST", GROUP_PROBE_PATH, PEER_TRUSTED | WITNESS_BOTH_WAYS, .handle = probe_handle},
     {"POST", CURRENCY_PATH, PEER_NODES, .handle = currency_handle},
+    {"POST", RECOVERY_PATH, PEER_NODES, .handle = recovery_handle},
     {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
     {"POST", KEY_EXCHANGE_PATH, PEER_TRUSTED, .op = &op_admin_exchange_keys},
     {"POST", KEY_QUESTIONS_PATH, PEER_TRUSTED, .op = &op_admin_check_key_access},
@@ -236,6 +242,17 @@ static void serve(struct exchange *exchange, const struct service *service,
     }
 }
 
+/* Only the members of a group probe each other. A region that has lost its whole data folder may
+ * know no peer, and has no other sign of its loss. The caller gets no trust from this. */
+static void note_stranger(const struct exchange *exchange, const struct service *service) {
+    const char *region = exchange_peer_region(exchange);
+
+    if (service->recovery != NULL && region[0] != '\0' && strcmp(region, service->region) != 0 &&
+        !exchange_peer_is_witness(exchange) && peer_regions_count(service->regions) == 0) {
+        recovery_note_claim(service, region);
+    }
+}
+
 void peer_handle(struct exchange *exchange, void *arg) {
     const struct service *service = arg;
     const struct http_request *request = exchange_request(exchange);
@@ -249,6 +266,9 @@ void peer_handle(struct exchange *exchange, void *arg) {
     if (row != NULL && (row->who & who) != 0) {
         serve(exchange, service, row);
     } else if ((who & (PEER_NODES | PEER_REGIONS | PEER_WITNESS)) == 0) {
+        if (row != NULL && row->handle == probe_handle) {
+            note_stranger(exchange, service);
+        }
         response_send_text(exchange, 403, "the certificate of a peer is needed");
     } else if (row == NULL) {
         response_send_text(exchange, 404, "no such path");

@@ -1,6 +1,5 @@
 #include "api/peer/probe_endpoint.h"
 
-#include "api/request_regions.h"
 #include "api/response.h"
 #include "api/waiter.h"
 
@@ -24,20 +23,9 @@ static void send_status(struct exchange *exchange, int status, const struct buf 
     }
 }
 
-/* A witness probes only the members of its groups. The wait must end now if it can, because the
- * group may be deleted before the next request. */
-static void note_sender(const struct service *service, const char *from) {
-    if (service->confirmation != NULL && peer_regions_have_witness(service->regions, from)) {
-        atomic_store(&service->confirmation->is_witnessed, true);
-        (void)confirmation_is_over(service->confirmation, service->engine, service->regions,
-                                   service->world);
-    }
-}
-
 static void answer(struct exchange *exchange, const struct service *service, const char *from) {
     struct buf body;
 
-    note_sender(service, from);
     buf_init(&body, LIMIT_HTTP_BODY);
     send_status(exchange, shipper_answer_probe(service->shipper, from, &body), &body);
     buf_fini(&body);
@@ -83,7 +71,6 @@ void probe_handle(struct exchange *exchange, const struct service *service) {
         answer(exchange, service, exchange_peer_region(exchange));
         return;
     }
-    note_sender(service, exchange_peer_region(exchange));
     struct relay *relay = waiter_new(sizeof(*relay), &kind, exchange, service);
 
     if (relay != NULL) {

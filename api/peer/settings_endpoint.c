@@ -1,8 +1,8 @@
 #include "api/peer/settings_endpoint.h"
 
 #include "api/identity_home.h"
-#include "api/request_regions.h"
 #include "api/response.h"
+#include "api/serving/verdict.h"
 #include "replication/wire.h"
 
 void witness_settings_handle(struct exchange *exchange, const struct service *service) {
@@ -12,10 +12,8 @@ void witness_settings_handle(struct exchange *exchange, const struct service *se
     struct identity_home home;
 
     buf_init(&body, WITNESS_SETTINGS_MAX);
-    if (atomic_load(&service->awaits_identities) || identity_home_find(service, &home) != OK ||
-        home.region[0] != '\0' ||
-        !confirmation_is_over(service->confirmation, service->engine, service->regions,
-                              service->world)) {
+    if (serving_verdict(service, NULL, LACKS_SETTINGS | HOLDS_SECRETS) != NULL ||
+        identity_home_find(service, &home) != OK || home.region[0] != '\0') {
         response_send_text(exchange, 409, "this region is not the home of the identities");
         return;
     }

@@ -18,6 +18,7 @@
 #define CLIENT  "client="
 #define TLS     "tls="
 #define PRIMARY "primary="
+#define VERSION "version="
 #define REFUSED "refused="
 
 void forward_path_write(const struct forward_origin *origin, bool to_leader,
@@ -32,10 +33,10 @@ void forward_path_write(const struct forward_origin *origin, bool to_leader,
     }
     put_be64(bytes, (uint64_t)origin->taken_ms);
     hex_encode(bytes, sizeof(bytes), digits);
-    (void)snprintf(out, FORWARD_PATH, FORWARD "?" CLIENT "%s&" TLS "%d%s%s%s%s", origin->client,
+    (void)snprintf(out, FORWARD_PATH, FORWARD "?" CLIENT "%s&" TLS "%d%s%s%s%s%s", origin->client,
                    origin->is_encrypted ? 1 : 0, to_leader ? "&" TAKEN : "",
                    to_leader ? digits : "", origin->is_for_primary ? "&" PRIMARY "1" : "",
-                   position);
+                   origin->seeks_version ? "&" VERSION "1" : "", position);
 }
 
 /* Returns the text between `name` and the next '&' in the query, or NULL. */
@@ -78,6 +79,7 @@ void forward_path_read(const struct http_request *call, struct forward_origin *o
     if (text != NULL && len == 1) {
         origin->is_for_primary = text[0] == '1';
     }
+    origin->seeks_version |= query_value(call, VERSION, &len) != NULL;
     text = query_value(call, REFUSED, &len);
     if (text != NULL && len == 2 * sizeof(position) &&
         hex_decode(text, len, position, sizeof(position))) {
@@ -327,7 +329,10 @@ enum step_result step_forward(struct request *request) {
     }
     struct forward_origin origin = request->origin;
 
-    origin.is_for_primary = origin.is_for_primary || is_to_primary(request);
+    if (is_to_primary(request)) {
+        origin.seeks_version = request->op->class == OP_READ && request->reach != REACH_GROUP;
+        origin.is_for_primary = !origin.seeks_version;
+    }
     origin.refused_at = request->route.refused_at;
     forward_path_write(&origin, is_to_leader(request), request->forward_path);
     call->region = is_to_leader(request) ? request->service->region : request->route.region;

@@ -7,7 +7,7 @@
 #include "api/http/http_parse.h"
 #include "base/buf.h"
 
-enum { FORWARD_PATH = 160, FORWARD_ADDRESS = 45 };
+enum { FORWARD_PATH = 176, FORWARD_ADDRESS = 45 };
 
 /* The facts about a request that the receiver cannot observe. They travel in the call's query
  * string. Only the leader is sent `taken_ms`, because another region uses its own clock. */
@@ -16,6 +16,8 @@ struct forward_origin {
     char client[FORWARD_ADDRESS + 1]; /* IPv4 or IPv6 address without a port; "": not known */
     bool is_encrypted;                /* the client used TLS */
     bool is_for_primary; /* a member of a failover group has sent this write to its primary */
+    bool seeks_version;  /* a member has sent this read to its primary, because it lacks the version
+                          */
     struct directory_position refused_at; /* see struct route */
 };
 

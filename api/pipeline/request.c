@@ -180,16 +180,30 @@ static const char *answering_region(const struct request *request) {
     return request->is_in_group && may_describe_route(request) ? request->service->region : NULL;
 }
 
+/* This function is apart, because a status is large and only errors need it. */
+static bool fails_health_check(const struct service *service) {
+    struct node_status status;
+
+    node_status(service->node, &status);
+    return serving_verdict(service, &status, FAILS_CURRENT) != NULL;
+}
+
 static void send_response(const struct request *request, struct exchange *exchange,
                           struct response *response) {
     const struct service *service = request->service;
+    const bool is_retried = response->status >= 500 && request->code != ERR_BUSY;
 
-    response->is_behind = request->code == ERR_NOT_CURRENT || !currency_holds(service->currency);
+    response->is_behind =
+        request->code == ERR_NOT_CURRENT || serving_verdict(service, NULL, LAGS) != NULL;
     response->behind_ms = response->is_behind ? currency_age_ms(service->currency) : 0;
+    /* An ordinary election causes unknown outcomes, and their retries wait for the leader anyway.
+     */
+    response->delays_retry =
+        is_retried && (response->is_behind ||
+                       (request->code != ERR_OUTCOME_UNKNOWN && fails_health_check(service)));
     /* A balancer then sends the retry to another member. Under overload, more handshakes would
      * hurt. */
-    if (response->is_behind && response->status >= 500 && request->code != ERR_BUSY &&
-        request->from == FROM_CLIENT) {
+    if (is_retried && response->is_behind && request->from == FROM_CLIENT) {
         exchange_close_after(exchange);
     }
     response_send(exchange, request->from != FROM_CLIENT, service->world, response);

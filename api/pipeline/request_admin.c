@@ -2,6 +2,7 @@
  * not sign, admit the caller, and choose the node that runs the operation. */
 #include "api/admin_effects.h"
 #include "api/node_trust.h"
+#include "api/pipeline/request_serving.h"
 #include "api/pipeline/request_state.h"
 #include "api/request_audit.h"
 #include "api/task.h"

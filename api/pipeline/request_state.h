@@ -174,12 +174,6 @@ enum step_result request_unavailable(struct request *request);
 
 /* Waits for a read barrier, and continues in AWAIT_READ. */
 enum step_result request_ask_to_read(struct request *request);
-/* Returns true while the request has to wait for the first contact with the peers
- * (request_regions.h). */
-bool request_waits_for_regions(const struct request *request);
-/* Pauses a request for which request_waits_for_regions is true, and then repeats `step`. Fails the
- * request with ERR_UNAVAILABLE if it has waited too long. */
-enum step_result request_await_regions(struct request *request, enum step step);
 /* These two functions continue a read or a task that has succeeded. */
 enum step_result request_end_read(struct request *request);
 enum step_result request_end_task(struct request *request);
@@ -190,6 +184,8 @@ void *request_new_out(struct request *request);
 MUSTCHECK enum errc request_encode_reply(struct request *request, const void *out);
 /* Decodes and validates the request, unless that has been done. */
 MUSTCHECK enum errc request_decode(struct request *request);
+/* Checks the signature once more if the caller has changed in `state`. */
+MUSTCHECK enum errc request_authenticate_again(struct request *request, const struct view *state);
 /* Fills the context, and authorizes the caller against `view`. */
 MUSTCHECK enum errc request_admit(struct request *request, const struct view *view);
 

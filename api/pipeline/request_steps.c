@@ -1,24 +1,20 @@
-/* The steps that all requests share, from ROUTE to AWAIT_READ, and the steps of a read. Each step
- * does one thing and names the next. */
-#include "api/access/authenticate.h"
+/* The steps that all requests share, from ROUTE to AWAIT_READ except AUTHENTICATE, and the steps of
+ * a read. Each step does one thing and names the next. */
 #include "api/access/authorize.h"
 #include "api/access/group_access.h"
-#include "api/access/used_keys.h"
 #include "api/operations/op_route.h"
 #include "api/pipeline/request_keys.h"
+#include "api/pipeline/request_serving.h"
 #include "api/pipeline/request_state.h"
 #include "api/pipeline/request_watch.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_audit.h"
-#include "api/request_regions.h"
 #include "api/routing/request_coverage.h"
 #include "api/routing/request_current.h"
 #include "api/routing/request_groups.h"
 #include "api/routing/request_majority.h"
 #include "api/routing/request_member.h"
-#include "api/serving/currency.h"
 #include "base/metrics.h"
-#include "base/shifted_world.h"
 #include "net/test_controls.h"
 #include "replication/identities/directory_news.h"
 
@@ -132,9 +128,15 @@ enum step_result step_route(struct request *request) {
         return request_fail(request, code);
     }
     if (request_needs_other_member(request)) {
-        return currency_is_settling(request->service->currency)
-                   ? request_pause(request, AT_ROUTE)
-                   : request_fail(request, ERR_NOT_CURRENT);
+        return request_meets_start(request) ? request_pause(request, AT_ROUTE)
+                                            : request_fail(request, ERR_NOT_CURRENT);
+    }
+    const struct obstacle *obstacle =
+        serving_verdict(request->service, NULL, STOPS_ALL | HOLDS_CLIENTS);
+
+    if (obstacle != NULL && obstacle->reason != REASON_UNAUDITED &&
+        request->op->admin.run == NULL) {
+        return request_await_regions(request, AT_ROUTE);
     }
     if (request->op->admin.run != NULL && request_task_new(request, VIA_SIGNATURE) != OK) {
         return request_fail(request, ERR_NO_MEMORY);
@@ -144,7 +146,7 @@ enum step_result step_route(struct request *request) {
     }
     /* If the audit trail is down, refuse before the request has any effect. A leader in that state
      * gives up its leadership, so a forwarding node should look for the next leader. */
-    if (request->service->trail != NULL && !trail_is_working(request->service->trail)) {
+    if (obstacle != NULL && obstacle->reason == REASON_UNAUDITED) {
         return request_fail(request, request->from == FROM_NODE ? ERR_NOT_LEADER : ERR_UNRECORDED);
     }
     if (is_write_in_vain(request)) {
@@ -152,190 +154,6 @@ enum step_result step_route(struct request *request) {
         return request_fail(request, ERR_BUSY);
     }
     return request_next(request, AT_AUTHENTICATE);
-}
-
-/* --- AUTHENTICATE --- */
-
-/* The caller of unsigned requests. Its account does not exist. */
-static const struct caller nobody = {.kind = CALLER_NOBODY,
-                                     .access_key_id = "",
-                                     .account = "000000000000",
-                                     .arn = "",
-                                     .user_id = ""};
-
-bool request_changes_identities(const struct request *request) {
-    return !aws_services[request->wire.service].is_regional && request->op->class == OP_WRITE &&
-           !request->op->rest.skips_home;
-}
-
-/* Returns true for a change of identities that a trusted peer has forwarded to this home region.
- * Its signature names the peer's region, which is accepted. This region still authorizes it. */
-static bool is_sent_home(const struct request *request, const struct sigv4_claim *claim) {
-    return request->from == FROM_REGION && request->task != NULL &&
-           request->task->site == RUNS_AT_HOME && request->service->identity_home != NULL &&
-           !peer_regions_is_isolated(request->service->regions, claim->region) &&
-           strcmp(claim->region, exchange_peer_region(request->waiter.exchange)) == 0;
-}
-
-/* A sealed node cannot verify signatures or use secrets. A forwarding node gets ERR_NOT_LEADER,
- * because another node may lead when it retries. */
-static enum errc check_unsealed(const struct request *request) {
-    if (!keyring_is_sealed(request->service->keyring)) {
-        return OK;
-    }
-    return request->from == FROM_NODE ? ERR_NOT_LEADER : ERR_SEALED;
-}
-
-static enum errc check_signature(struct request *request, const struct sigv4_request *view,
-                                 const struct sigv4_claim *claim) {
-    const struct service *service = request->service;
-    const struct signers signers = {.credentials = service->credentials,
-                                    .engine = service->engine,
-                                    .keyring = service->keyring,
-                                    .cache = service->signing_cache,
-                                    .clock_shift_ms = world_shift_ms(service->world)};
-    enum errc code = authenticate_caller(&signers, aws_services[request->wire.service].name, view,
-                                         claim, request->origin.taken_ms, &request->arena,
-                                         &request->caller, &request->err);
-
-    if (code != OK && service->test != NULL) {
-        code = authenticate_made_up(&signers, atomic_load(&service->test->takes_any_key),
-                                    aws_services[request->wire.service].name, claim,
-                                    &request->arena, &request->caller, &request->err);
-    }
-    if (code == OK && request->caller->revision != 0 && !request->caller->is_temporary) {
-        used_keys_note(service->used_keys, request->caller->access_key_id, request->wire.service,
-                       request->now_ms);
-    } else if (code == OK && request->caller->kind == CALLER_ROLE &&
-               request->caller->entry != NULL) {
-        used_keys_note(service->used_keys, request->caller->entry, request->wire.service,
-                       request->now_ms);
-    }
-    return code;
-}
-
-/* Sets request->signed_region or *ret_forward if the request is signed for another region. */
-static enum errc check_region(struct request *request, const struct sigv4_claim *claim,
-                              bool *ret_forward) {
-    const struct service *service = request->service;
-    const struct region_rules rules = {.own = service->region,
-                                       .regions = service->regions,
-                                       .is_test = service->test != NULL,
-                                       .forward = service->forward && request->from == FROM_CLIENT};
-    enum errc code = request_find_member(request, claim->region);
-
-    if (code != OK || request->signed_region != NULL ||
-        !aws_services[request->wire.service].is_regional) {
-        return code;
-    }
-    code = authenticate_region(&rules, claim, ret_forward, &request->err);
-    request->has_lost_region = code != OK && request_names_former_member(request, claim->region);
-    return code != OK && request->origin.is_for_primary ? ERR_NOT_PRIMARY : code;
-}
-
-/* The operation authenticates its caller itself. */
-static enum step_result admit_unsigned(struct request *request) {
-    enum errc code = request_changes_identities(request) ? request_find_home(request) : OK;
-
-    if (code == OK && request->route.kind == ROUTE_HOME) {
-        return request_next(request, AT_FORWARD);
-    }
-    code = code == OK ? check_unsealed(request) : code;
-    if (code != OK) {
-        return request_fail(request, code);
-    }
-    request->caller = &nobody;
-    return request_next(request, AT_THROTTLE);
-}
-
-/* Returns true if the member that has forwarded the request does not accept the credentials, and
- * its identities are at least as new as this region's. The credentials must then have been revoked.
- * The credentials file is not replicated, so its keys and their sessions are exempt. */
-static bool is_revoked_elsewhere(const struct request *request) {
-    const struct caller *caller = request->caller;
-
-    return caller->revision != 0 &&
-           (caller->session == NULL || !caller->session->has_parent_fingerprint) &&
-           directory_is_at_most(request->service->engine, &request->origin.refused_at);
-}
-
-enum step_result step_authenticate(struct request *request) {
-    struct sigv4_request view;
-    struct sigv4_claim claim;
-    bool forward = false;
-    enum errc code;
-
-    if (request_is_plain(request)) {
-        request->caller = &nobody;
-        code = request_identify(request);
-        return code == OK ? request_next(request, AT_DECODE) : request_fail(request, code);
-    }
-    if (request->op->is_unsigned) {
-        return admit_unsigned(request);
-    }
-    wire_signed(request->http, &view);
-    code = sigv4_parse(&view, &claim, &request->err);
-    if (code != OK) {
-        return request_fail(request, code);
-    }
-    request_audit_claim(request, claim.access_key_id);
-    if (request->wire.route != NULL) {
-        request->context.claimed_region = arena_strdup(&request->arena, claim.region);
-    }
-    if (!is_sent_home(request, &claim)) {
-        code = check_region(request, &claim, &forward);
-    }
-    if (code != OK) {
-        return request_fail(request, code);
-    }
-    if (forward) {
-        return request_forward(request, route_to_region(ROUTE_REGION, claim.region));
-    }
-    if (request_changes_identities(request)) {
-        code = request_find_home(request);
-        if (code != OK) {
-            return request_fail(request, code);
-        }
-        if (request->route.kind == ROUTE_HOME) {
-            return request_next(request, AT_FORWARD); /* the home region authenticates it */
-        }
-    }
-    code = check_unsealed(request);
-    if (code == OK) {
-        code = check_signature(request, &view, &claim);
-    }
-    if (request->signed_region != NULL) {
-        struct directory_position refused_at = {.is_set = false};
-
-        /* The check is repeated, because the credentials may arrive before the position is read. */
-        if (code == ERR_UNRECOGNIZED_CLIENT) {
-            refused_at = directory_position_read(request->service->engine);
-            request->err.code = OK;
-            code = check_signature(request, &view, &claim);
-        }
-        return request_member_authenticated(request, code, claim.access_key_id, &refused_at);
-    }
-    if (code == OK && is_revoked_elsewhere(request)) {
-        request->caller = NULL;
-        code = ERR_UNRECOGNIZED_CLIENT;
-    }
-    return code == OK ? request_next(request, AT_THROTTLE) : request_fail(request, code);
-}
-
-/* The caller was authenticated against the state at the request's arrival. The operation's view may
- * be newer, and may show that the access key had already been revoked. */
-static enum errc authenticate_again(struct request *request, const struct view *state) {
-    struct sigv4_request view;
-    struct sigv4_claim claim;
-    bool may_differ = false;
-    enum errc code = signer_may_differ(state, request->caller, &may_differ);
-
-    if (code != OK || !may_differ) {
-        return code;
-    }
-    wire_signed(request->http, &view);
-    code = sigv4_parse(&view, &claim, &request->err);
-    return code == OK ? check_signature(request, &view, &claim) : code;
 }
 
 /* --- THROTTLE --- */
@@ -510,14 +328,14 @@ enum step_result request_ask_to_read(struct request *request) {
  * needs current policies to authorize it, and the node that runs the task needs current state. */
 static enum step_result admin_barrier(struct request *request) {
     const struct op *op = request->op;
-    const struct trail *trail = request->service->trail;
 
     if (!request->task->is_admitted) {
         return request_is_plain(request) || (op->admin.skips_barrier && op->class == OP_READ)
                    ? request_next(request, AT_ADMIT)
                    : request_ask_to_read(request);
     }
-    if (request_needs_record(request) && trail != NULL && !trail_is_working(trail)) {
+    if (request_needs_record(request) &&
+        serving_verdict(request->service, NULL, STOPS_ALL) != NULL) {
         return request_fail(request, ERR_UNRECORDED);
     }
     return op->admin.skips_barrier ? request_next(request, AT_TASK) : request_ask_to_read(request);
@@ -625,7 +443,7 @@ enum errc request_encode_reply(struct request *request, const void *out) {
 }
 
 enum errc request_admit(struct request *request, const struct view *view) {
-    enum errc code = authenticate_again(request, view);
+    enum errc code = request_authenticate_again(request, view);
 
     if (code == OK) {
         request_context_fill(request, view);
@@ -672,41 +490,6 @@ static bool is_to_be_noted(const struct request *request) {
            !node_lacks_room(request->service->node);
 }
 
-bool request_waits_for_regions(const struct request *request) {
-    const struct service *service = request->service;
-    const bool may_be_grouped = aws_service_has_secrets(request->op->service) ||
-                                (request->op->service == AWS_KMS && service->identity_home != NULL);
-    const bool changes_identities = request->task != NULL ? request->task->site == RUNS_AT_HOME
-                                                          : request_changes_identities(request);
-    const bool is_concerned =
-        request->op->class == OP_WRITE
-            ? service->identity_home != NULL && (may_be_grouped || changes_identities)
-            : may_be_grouped && !request->op->stateless && !request->context.stale;
-
-    if (!is_concerned) {
-        return false;
-    }
-    return (currency_is_unaware(service->currency) &&
-            confirmation_awaits_witness(service->confirmation, service->regions, service->world)) ||
-           !confirmation_is_over(service->confirmation, service->engine, service->regions,
-                                 service->world);
-}
-
-enum step_result request_await_regions(struct request *request, enum step step) {
-    /* The limit counts from the request's arrival. It must allow for a leader election and for the
-     * wait for the peers, because an ordinary start of a region needs both. */
-    const uint64_t limit_ms = LIMIT_ELECTION_WAIT_MS + 2 * LIMIT_CONFIRMATION_MS;
-
-    if (metric_clock_us() - request->start_us < limit_ms * 1000) {
-        return request_pause(request, step);
-    }
-    return request_fail(request, err_set(&request->err, ERR_UNAVAILABLE,
-                                         "%s has not heard from its peers since it started, and "
-                                         "may have lost a failover group or the identities. "
-                                         "Nothing was changed. Start another site, and try again.",
-                                         request->service->region));
-}
-
 enum step_result request_end_read(struct request *request) {
     return request_next(request, is_to_be_noted(request) ? AT_NOTE_READ : AT_RECORD);
 }
@@ -714,6 +497,7 @@ enum step_result request_end_read(struct request *request) {
 /* Ends a turn of a read that has returned `code`, and frees its view. */
 static enum step_result end_turn(struct request *request, struct view *view, enum errc code) {
     const bool goes_on = request->context.next_turn.run != NULL;
+    enum step_result result;
 
     /* Even an error could tell something that a refused caller must not learn. */
     if ((code != OK || !goes_on) && key_questions_are_open(&request->key_questions)) {
@@ -730,6 +514,9 @@ static enum step_result end_turn(struct request *request, struct view *view, enu
     request->context.view = NULL;
     if ((code != OK || !goes_on) && request_needs_majority(request, code)) {
         return request_confirm(request, code);
+    }
+    if (code != OK && !request_is_refused_here(request, code, &result)) {
+        return result;
     }
     if (code != OK) {
         return request_awaits_state(request, code) ? request_pause(request, AT_RUN)

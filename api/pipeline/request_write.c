@@ -3,6 +3,7 @@
 #include "api/access/copy_access.h"
 #include "api/identity_home.h"
 #include "api/pipeline/request_keys.h"
+#include "api/pipeline/request_serving.h"
 #include "api/pipeline/request_state.h"
 #include "api/routing/request_groups.h"
 #include "api/routing/request_majority.h"

@@ -2,6 +2,7 @@
 
 #include "api/access/authenticate.h"
 #include "api/access/signer.h"
+#include "api/pipeline/request_serving.h"
 #include "api/response.h"
 #include "api/routing/request_coverage.h"
 #include "api/routing/request_current.h"
@@ -100,7 +101,7 @@ enum step_result request_member_authenticated(struct request *request, enum errc
         return request_next(request, AT_PLACE);
     }
     if (!may_ask_member(request) || signer_is_revoked(request->service->engine, access_key_id)) {
-        return request_fail(request, code);
+        return request_refuse_caller(request, code, access_key_id);
     }
     struct route route = route_to_region(ROUTE_REGION, request->signed_region);
 
@@ -112,11 +113,11 @@ static enum step_result not_covered(struct request *request) {
     if (may_ask_member(request)) {
         return ask_member(request, ROUTE_REGION);
     }
-    if (request->origin.is_for_primary) {
+    if (request_is_for_primary(request)) {
         return request_fail(request, ERR_NOT_PRIMARY);
     }
     request->has_lost_region = request_names_former_member(request, request->signed_region);
-    return request_fail(request, request->has_asked_member || request->from == FROM_NODE
+    return request_fail(request, request->has_asked_member || request->from != FROM_CLIENT
                                      ? ERR_REGION_UNREACHABLE
                                      : authenticate_wrong_region(request->signed_region,
                                                                  request->service->test != NULL,
@@ -151,6 +152,10 @@ enum step_result step_place(struct request *request) {
     if (coverage != COVERAGE_FULL && request->op->service != AWS_KMS &&
         request_is_current(request)) {
         coverage = COVERAGE_FULL; /* the primary answers, so the signed region is not needed */
+    }
+    if (coverage != COVERAGE_FULL && may_ask_member(request) &&
+        currency_is_silent(request->service->currency, request->signed_region)) {
+        request->has_asked_member = true; /* the call would only time out */
     }
     /* A node that lags may lack a secret that a client has just written through this region. The
      * signed region could then answer with an older state. */
@@ -229,7 +234,7 @@ enum step_result request_await_primary(struct request *request) {
         request->primary_until_ms =
             mono_ms(request) + (waits_longer ? FAILOVER_WAIT_MS : PRIMARY_WAIT_MS);
     }
-    if (request->origin.is_for_primary || mono_ms(request) >= request->primary_until_ms ||
+    if (request_is_for_primary(request) || mono_ms(request) >= request->primary_until_ms ||
         !exchange_is_connected(request->waiter.exchange)) {
         return request_fail(request, ERR_NOT_PRIMARY);
     }
@@ -244,13 +249,41 @@ enum step_result request_leave_region(struct request *request, const Redoubt__Gr
     if (role != GROUP_OUTSIDE && currency_is_cut_off(request->service->currency, group)) {
         return request_fail(request, request_refuse_cut_off(request));
     }
-    if (role == GROUP_FOLLOWER && !request->origin.is_for_primary) {
+    if (role == GROUP_FOLLOWER && !request_is_for_primary(request)) {
         request->group_id = group->id;
         return request_forward(request, route_to_region(ROUTE_PRIMARY, group->promised->region));
     }
     /* A secret that has just left its group belongs to the signed region again. */
     return role == GROUP_OUTSIDE ? request_fail(request, ERR_NOT_PRIMARY)
                                  : request_await_primary(request);
+}
+
+bool request_is_refused_here(struct request *request, enum errc code, enum step_result *ret) {
+    const Redoubt__Secret *secret = request->context.lacks_version;
+    struct group_lookup lookup = {.role = GROUP_OUTSIDE};
+
+    if (secret == NULL || errc_http_status(code) >= 500 || request->context.stale ||
+        request->consistency == CONSISTENCY_LOCAL ||
+        (request->op->each != NULL && code != ERR_PARAMETER_NOT_FOUND)) {
+        return true;
+    }
+    struct view *view = view_new(request->service->engine);
+
+    code = view != NULL ? view_group_of(view, request->context.account, secret->name, &lookup)
+                        : ERR_NO_MEMORY;
+    view_free(view);
+    const bool is_here =
+        code == OK && (lookup.role == GROUP_PRIMARY || lookup.role == GROUP_OUTSIDE);
+
+    if (code != OK) {
+        *ret = request_fail(request, code);
+    } else if (!is_here) {
+        request_forget_attempt(request);
+        request->has_automatic_failover = lookup.group->config->is_automatic;
+        *ret = request_leave_region(request, lookup.group, lookup.role);
+    }
+    group_lookup_fini(&lookup);
+    return is_here;
 }
 
 bool request_is_written_here(struct request *request, enum step_result *ret) {

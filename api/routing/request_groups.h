@@ -28,6 +28,11 @@ enum step_result request_stand_in(struct request *request);
  * state that it needs is on its way to this region. */
 bool request_awaits_state(struct request *request, enum errc code);
 
+/* Returns true if this region may refuse a read with `code`. Only the primary knows that a version
+ * or a stage does not exist, so another member passes such a read on. *ret is then the step's
+ * result. */
+bool request_is_refused_here(struct request *request, enum errc code, enum step_result *ret);
+
 /* Returns true if this region may prepare the write. Otherwise *ret is the step's result. */
 bool request_is_written_here(struct request *request, enum step_result *ret);
 /* Forwards the request to the group's primary, or waits for one. `role` is not GROUP_PRIMARY. */
@@ -42,9 +47,15 @@ bool request_primary_is_lost(const struct request *request);
 /* Handles the outcome of the call to the primary. */
 enum step_result request_primary_answered(struct request *request);
 
+/* Returns true if another member has forwarded the request, and takes this region for the primary.
+ */
+static inline bool request_is_for_primary(const struct request *request) {
+    return request->origin.is_for_primary || request->origin.seeks_version;
+}
+
 /* Returns true if the region that has forwarded this write must look for the primary again. */
 static inline bool request_missed_primary(const struct request *request) {
-    return request->code == ERR_NOT_PRIMARY && request->origin.is_for_primary;
+    return request->code == ERR_NOT_PRIMARY && request_is_for_primary(request);
 }
 
 enum { GROUP_OUTCOME = 40 };

@@ -1,7 +1,7 @@
 #include "api/routing/request_member.h"
 
 #include "api/pipeline/request_watch.h"
-#include "api/serving/currency.h"
+#include "api/serving/verdict.h"
 #include "net/member_headers.h"
 #include "storage/groups/group_quorum.h"
 
@@ -12,7 +12,7 @@
 bool request_needs_other_member(const struct request *request) {
     size_t len = 0;
 
-    if (currency_holds(request->service->currency) || request->from != FROM_CLIENT ||
+    if (serving_verdict(request->service, NULL, LAGS) == NULL || request->from != FROM_CLIENT ||
         request_is_resumed(request)) {
         return false;
     }

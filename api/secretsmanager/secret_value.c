@@ -94,10 +94,13 @@ enum errc secret_value_find(struct op_context *context, const Redoubt__Secret *s
     if (rc != OK) {
         return rc;
     }
-    if (version_id != NULL) {
-        return find_by_id(context, secret, version_id, stage, ret);
+    rc = version_id != NULL
+             ? find_by_id(context, secret, version_id, stage, ret)
+             : find_by_stage(context, secret, stage != NULL ? stage : STAGE_CURRENT, ret);
+    if (rc != OK && secret->group != NULL) {
+        context->lacks_version = secret;
     }
-    return find_by_stage(context, secret, stage != NULL ? stage : STAGE_CURRENT, ret);
+    return rc;
 }
 
 /* --- Its plaintext -------------------------------------------------------------------------- */

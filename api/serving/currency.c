@@ -6,21 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define UNAWARE                                                                                    \
-    "this region has not heard from its peers since it started, so it may have lost a failover "   \
-    "group"
-
-enum { SETTLE_MS = 1500 };
-
 struct currency {
     const struct world *world;
     _Atomic uint64_t until_ms; /* UINT64_MAX if the region has no duties */
     _Atomic uint64_t held_ms;  /* when the node was last found current, or 0 */
-    _Atomic uint64_t settled_ms;
     atomic_bool has_cut;
     pthread_mutex_t lock;        /* protects the following members */
     struct region_verdict known; /* has one row for each duty */
-    bool is_unaware, is_starting;
+    bool is_in_doubt;
 };
 
 struct currency *currency_new(const struct world *world) {
@@ -28,8 +21,7 @@ struct currency *currency_new(const struct world *world) {
 
     if (currency != NULL) {
         currency->world = world;
-        currency->settled_ms = world_mono_ms(world) + SETTLE_MS;
-        currency->is_unaware = currency->is_starting = true;
+        currency->is_in_doubt = true;
         CHECK(pthread_mutex_init(&currency->lock, NULL) == 0);
     }
     return currency;
@@ -40,6 +32,12 @@ void currency_free(struct currency *currency) {
         CHECK(pthread_mutex_destroy(&currency->lock) == 0);
         free(currency);
     }
+}
+
+static bool currency_holds(struct currency *currency) {
+    const uint64_t until_ms = currency != NULL ? atomic_load(&currency->until_ms) : UINT64_MAX;
+
+    return until_ms == UINT64_MAX || world_mono_ms(currency->world) < until_ms;
 }
 
 /* If the verdict has no such row, returns one that is current until `until_ms`. */
@@ -59,7 +57,7 @@ bool currency_update(struct currency *currency, const struct currency_duties *du
     /* Creating a group must not take all its members out of the balancer. */
     const uint64_t grace_ms = currency_holds(currency) ? now_ms + CURRENCY_LAG_MS : 0;
     struct region_verdict next = *verdict;
-    uint64_t until_ms = duties->is_unaware ? 0 : UINT64_MAX;
+    uint64_t until_ms = duties->is_in_doubt ? 0 : UINT64_MAX;
     bool has_cut = false, has_new_cut = false;
 
     CHECK(pthread_mutex_lock(&currency->lock) == 0);
@@ -77,13 +75,9 @@ bool currency_update(struct currency *currency, const struct currency_duties *du
         has_new_cut = has_new_cut || (row.is_cut_off && !former.is_cut_off);
         next.groups[i] = row;
     }
-    if (currency->is_starting && !duties->is_starting) {
-        atomic_store(&currency->settled_ms, now_ms + SETTLE_MS);
-    }
     next.n_groups = duties->n_ids;
-    currency->is_starting = duties->is_starting;
     currency->known = next;
-    currency->is_unaware = duties->is_unaware;
+    currency->is_in_doubt = duties->is_in_doubt;
     atomic_store(&currency->until_ms, until_ms);
     atomic_store(&currency->has_cut, has_cut);
     if (now_ms < until_ms) {
@@ -97,62 +91,32 @@ const _Atomic uint64_t *currency_deadline(const struct currency *currency) {
     return currency != NULL ? &currency->until_ms : NULL;
 }
 
-bool currency_holds(struct currency *currency) {
-    const uint64_t until_ms = currency != NULL ? atomic_load(&currency->until_ms) : UINT64_MAX;
-
-    return until_ms == UINT64_MAX || world_mono_ms(currency->world) < until_ms;
-}
-
 uint64_t currency_lapse_ms(const struct currency *currency) {
     const uint64_t held_ms = currency != NULL ? atomic_load(&currency->held_ms) : 0;
 
     return currency != NULL ? world_mono_ms(currency->world) - held_ms : 0;
 }
 
-bool currency_is_settling(const struct currency *currency) {
-    return currency != NULL && world_mono_ms(currency->world) < atomic_load(&currency->settled_ms);
-}
-
-bool currency_is_unaware(struct currency *currency) {
+uint64_t currency_reasons(struct currency *currency) {
     if (currency_holds(currency)) {
-        return false;
-    }
-    CHECK(pthread_mutex_lock(&currency->lock) == 0);
-    const bool is_unaware = currency->is_unaware;
-
-    CHECK(pthread_mutex_unlock(&currency->lock) == 0);
-    return is_unaware;
-}
-
-static const char *reason_of(const struct group_verdict *row, uint64_t now_ms) {
-    if (row->is_cut_off) {
-        return "this region cannot reach a primary that has a majority";
-    }
-    if (row->is_incomplete) {
-        return "this region cannot store some secrets of a failover group";
-    }
-    if (now_ms < row->until_ms) {
-        return NULL;
-    }
-    return row->id == CURRENCY_IDENTITY_COPY_ID
-               ? "this region has not caught up with the home of the identities"
-               : "this region has not caught up with a primary that has a majority";
-}
-
-const char *currency_reason(struct currency *currency) {
-    if (currency_holds(currency)) {
-        return NULL;
+        return 0;
     }
     const uint64_t now_ms = world_mono_ms(currency->world);
 
     CHECK(pthread_mutex_lock(&currency->lock) == 0);
-    const char *reason = currency->is_unaware ? UNAWARE : NULL;
+    uint64_t reasons = REASON_IF(UNHEARD, currency->is_in_doubt);
 
-    for (size_t i = 0; reason == NULL && i < currency->known.n_groups; i++) {
-        reason = reason_of(&currency->known.groups[i], now_ms);
+    for (size_t i = 0; i < currency->known.n_groups; i++) {
+        const struct group_verdict *row = &currency->known.groups[i];
+
+        reasons |= REASON_IF(CUT_OFF, row->is_cut_off) | REASON_IF(INCOMPLETE, row->is_incomplete);
+        if (now_ms >= row->until_ms) {
+            reasons |=
+                row->id == CURRENCY_IDENTITY_COPY_ID ? REASON(BEHIND_HOME) : REASON(BEHIND_PRIMARY);
+        }
     }
     CHECK(pthread_mutex_unlock(&currency->lock) == 0);
-    return reason;
+    return reasons;
 }
 
 uint64_t currency_age_ms(struct currency *currency) {
@@ -162,7 +126,7 @@ uint64_t currency_age_ms(struct currency *currency) {
     const uint64_t now_ms = world_mono_ms(currency->world);
 
     CHECK(pthread_mutex_lock(&currency->lock) == 0);
-    uint64_t fresh_ms = currency->is_unaware ? 0 : now_ms;
+    uint64_t fresh_ms = currency->is_in_doubt ? 0 : now_ms;
 
     for (size_t i = 0; i < currency->known.n_groups; i++) {
         const struct group_verdict *row = &currency->known.groups[i];

@@ -6,10 +6,15 @@
 #ifndef API_SERVING_CURRENCY_H
 #define API_SERVING_CURRENCY_H
 
+#include "api/serving/verdict.h"
 #include "base/world.h"
 #include "replication/groups/group_currency.h"
 
 #include <stdatomic.h>
+
+#define CURRENCY_REASONS                                                                           \
+    (REASON(UNHEARD) | REASON(CUT_OFF) | REASON(INCOMPLETE) | REASON(BEHIND_PRIMARY) |             \
+     REASON(BEHIND_HOME))
 
 struct currency;
 
@@ -21,8 +26,7 @@ void currency_free(struct currency *currency);
 struct currency_duties {
     uint64_t ids[ALL_GROUPS_MAX + 1]; /* each is a group's id, or CURRENCY_IDENTITY_COPY_ID */
     size_t n_ids;
-    bool is_unaware;  /* no peer has answered since the start, so the region may lack a group */
-    bool is_starting; /* the node has not been ready yet */
+    bool is_in_doubt; /* the region may lack a group, so the list may be incomplete */
 };
 
 /* `verdict` is empty if the leader has given none lately. Returns true if a group has just been cut
@@ -32,16 +36,10 @@ bool currency_update(struct currency *currency, const struct currency_duties *du
 
 /* Returns the monotonic time until which the node is current, for as long as `currency` lives. */
 const _Atomic uint64_t *currency_deadline(const struct currency *currency);
-bool currency_holds(struct currency *currency);
 /* Returns the time since the node was last found current. */
 uint64_t currency_lapse_ms(const struct currency *currency);
-/* Returns true for a moment after the start, while the first verdict may be missing. */
-bool currency_is_settling(const struct currency *currency);
-/* Returns true if this region may have lost a failover group, because too few of its peers have
- * answered since the node started. */
-bool currency_is_unaware(struct currency *currency);
-/* Returns NULL if the node is current, and otherwise a static sentence. */
-const char *currency_reason(struct currency *currency);
+/* Returns the subset of CURRENCY_REASONS that holds. Only the verdict calls this function. */
+uint64_t currency_reasons(struct currency *currency);
 /* Returns how old the region's copies may be, or UINT64_MAX if that is not known. */
 uint64_t currency_age_ms(struct currency *currency);
 

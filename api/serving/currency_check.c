@@ -2,14 +2,11 @@
 
 #include "api/group_monitor.h"
 #include "api/identity_home.h"
-#include "api/request_regions.h"
 #include "api/response.h"
 #include "api/serving/currency.h"
 #include "base/log.h"
-#include "cluster/scheduler/scheduler.h"
 #include "replication/shipper.h"
 #include "replication/wire.h"
-#include "storage/lives.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -20,19 +17,11 @@ enum {
     CALL_MS = 1500, /* an older verdict is ignored too */
     /* A shorter lapse is not logged, because every start has one. */
     LOG_AFTER_MS = 2000,
-    DISCOVERY_MS = 1500, /* a peer that has just been heard names its groups within this time */
 };
 
 /* Times are monotonic. */
 struct currency_checker {
     struct service *service;
-    bool is_ready; /* the node has been ready; until then, the store may show the contacts of the
-                      former incarnation */
-    bool has_heard_peer;
-    bool has_seen_loss;    /* a peer or this region has gone back in time */
-    size_t n_first_groups; /* the number of groups when the node got ready; SIZE_MAX before */
-    size_t n_known;        /* the most confirmed peers plus groups counted since a loss */
-    uint64_t discovery_ends_ms;
     uint64_t lapsed_ms; /* since when the node is not current, or 0 */
     bool is_logged;
 
@@ -47,7 +36,6 @@ struct currency_checker *currency_checker_new(struct service *service) {
 
     if (checker != NULL) {
         checker->service = service;
-        checker->n_first_groups = SIZE_MAX;
         CHECK(pthread_mutex_init(&checker->lock, NULL) == 0);
     }
     return checker;
@@ -178,80 +166,6 @@ static void get_verdict(struct currency_checker *checker, uint64_t now_ms,
 
 /* --- this node's duties --- */
 
-/* Returns true if the peer `region` has acknowledged this region's present incarnation. The contact
- * record must exist, because view_is_confirmed is also true for a new store that has reached nobody
- * yet. */
-static bool has_heard(struct currency_checker *checker, const struct view *view,
-                      const char *region) {
-    Redoubt__Contact *contact = NULL;
-    bool is_confirmed = false;
-    const bool is_read = view_contact(view, region, &contact) == OK && contact != NULL &&
-                         view_is_confirmed(view, region, &is_confirmed) == OK;
-
-    checker->has_seen_loss |= contact != NULL && contact->compare != 0;
-    redoubt__contact__free_unpacked(contact, NULL);
-    return checker->is_ready && is_read && is_confirmed;
-}
-
-/* Returns true while this region may still learn of groups that it has lost. It learns of all of
- * them only by calling a peer (replication/groups/group_discovery.h), and its calls to a peer that
- * was down wait for a retry delay. A rise of `n_known` shows that a peer is back, so those calls
- * are then sent at once. */
-static bool is_discovering(struct currency_checker *checker, size_t n_known) {
-    const uint64_t now_ms = world_mono_ms(checker->service->world);
-
-    if (checker->has_seen_loss && n_known > checker->n_known) {
-        checker->n_known = n_known;
-        checker->discovery_ends_ms = now_ms + DISCOVERY_MS;
-        (void)scheduler_hurry(checker->service->scheduler, JOB_WATERMARKS);
-    }
-    return now_ms < checker->discovery_ends_ms;
-}
-
-/* Returns true if this region may belong to a group that it does not know of. Usually the answer of
- * any peer ends that doubt. A peer knows only its own groups, though. After a loss of data, a
- * region without groups therefore needs the answer of the home of the identities, or of every peer
- * if it is the home itself. A restart forgets that loss, so missing identities and a witness in
- * [peers] count as signs of a loss too. */
-static bool is_unaware(struct currency_checker *checker, const struct view *view, size_t n_groups) {
-    const struct service *service = checker->service;
-    char region[LIMIT_REGION_NAME + 1] = "", after[LIMIT_REGION_NAME + 1],
-                                    home[LIMIT_REGION_NAME + 1];
-    size_t n_peers = 0, n_heard = 0;
-    bool has_heard_home = false;
-    unsigned level = 0;
-
-    if (checker->has_heard_peer || service->identity_home == NULL || service->regions == NULL ||
-        (view_level(view, &level) == OK && level > 0 && level < LEVEL_OF_GROUPS)) {
-        return false;
-    }
-    if (identity_home_elsewhere(service, home, sizeof(home)) != OK) {
-        return true;
-    }
-    /* A region that gains a group this early after its start has probably lost that group. */
-    checker->has_seen_loss |= n_groups > checker->n_first_groups;
-    do {
-        memcpy(after, region, sizeof(after));
-        peer_regions_next(service->regions, after, region);
-        if (region[0] != '\0' && peer_regions_trust(service->regions, region) &&
-            !peer_regions_is_paused(service->regions, region)) {
-            const bool is_heard = has_heard(checker, view, region);
-
-            n_peers++;
-            n_heard += is_heard;
-            has_heard_home |= is_heard && strcmp(home, region) == 0;
-        }
-    } while (region[0] != '\0');
-    const bool may_have_lost = checker->has_seen_loss || atomic_load(&service->awaits_identities) ||
-                               confirmation_expects_witness(service->regions);
-    const bool has_heard_enough =
-        n_heard > 0 && (!may_have_lost || has_heard_home || n_heard == n_peers);
-
-    checker->has_heard_peer =
-        !is_discovering(checker, n_heard + n_groups) && (n_groups > 0 || has_heard_enough);
-    return n_peers > 0 && !checker->has_heard_peer;
-}
-
 static enum errc find_duties(struct currency_checker *checker, struct currency_duties *ret) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     struct view *view = view_new(checker->service->engine);
@@ -265,10 +179,6 @@ static enum errc find_duties(struct currency_checker *checker, struct currency_d
             has_identity_group |= config_is_of_identities(groups->items[i]->config);
         }
     }
-    if (code == OK && !ret->is_starting && checker->n_first_groups == SIZE_MAX) {
-        checker->n_first_groups = ret->n_ids;
-    }
-    ret->is_unaware = code == OK && !has_identity_group && is_unaware(checker, view, ret->n_ids);
     view_free(view);
     if (code == OK && ret->n_ids > 0 && !has_identity_group) {
         code = identity_home_find(checker->service, &home);
@@ -280,9 +190,9 @@ static enum errc find_duties(struct currency_checker *checker, struct currency_d
 }
 
 static void log_changes(struct currency_checker *checker, uint64_t now_ms) {
-    const char *reason = currency_reason(checker->service->currency);
+    const struct obstacle *obstacle = serving_verdict(checker->service, NULL, LAGS);
 
-    if (reason == NULL) {
+    if (obstacle == NULL) {
         if (checker->is_logged) {
             LOG_INFO("region.current", F_U64("ms", now_ms - checker->lapsed_ms));
         }
@@ -292,18 +202,19 @@ static void log_changes(struct currency_checker *checker, uint64_t now_ms) {
         checker->lapsed_ms = now_ms;
     } else if (!checker->is_logged && now_ms - checker->lapsed_ms >= LOG_AFTER_MS) {
         checker->is_logged = true;
-        LOG_INFO("region.not_current", F_STR("reason", reason));
+        LOG_INFO("region.not_current", F_STR("reason", obstacle->sentence));
     }
 }
 
-void currency_checker_turn(struct currency_checker *checker, bool is_ready) {
+void currency_checker_turn(struct currency_checker *checker) {
     const struct service *service = checker->service;
     const uint64_t now_ms = world_mono_ms(service->world);
-    struct currency_duties duties = {.n_ids = 0};
+    /* The doubt is read before the store, so that the duties include every group that has ended it.
+     */
+    struct currency_duties duties = {.is_in_doubt = atomic_load(&service->doubts) &
+                                                    serving_reasons_with(LAGS)};
     struct region_verdict verdict = {.n_groups = 0};
 
-    checker->is_ready = checker->is_ready || is_ready;
-    duties.is_starting = !checker->is_ready;
     if (find_duties(checker, &duties) != OK) {
         return; /* the last verdict expires by itself */
     }

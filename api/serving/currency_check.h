@@ -13,8 +13,8 @@ struct currency_checker;
 struct currency_checker *currency_checker_new(struct service *service);
 /* The peer client must be closed before, so that no call is under way. Accepts NULL. */
 void currency_checker_free(struct currency_checker *checker);
-/* One thread calls this function several times a second, with node_status.ready. */
-void currency_checker_turn(struct currency_checker *checker, bool is_ready);
+/* One thread calls this function several times a second. */
+void currency_checker_turn(struct currency_checker *checker);
 
 /* Serves CURRENCY_PATH with a RegionVerdict (replication/group_probe.proto). */
 void currency_handle(struct exchange *exchange, const struct service *service);

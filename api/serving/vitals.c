@@ -36,6 +36,7 @@ struct witness {
     char region[LIMIT_REGION_NAME + 1]; /* "" if the entry is free */
     bool is_wanted;
     bool is_called;
+    int status; /* its latest HTTP status, or 0 if the latest call has failed */
     uint64_t called_ms;
     uint64_t failing_ms; /* the start of the first of the latest calls that failed, or 0 */
     uint64_t heard_ms;   /* 0 if its clock is unknown */
@@ -59,7 +60,7 @@ void vitals_handle(struct exchange *exchange, const struct service *service) {
 
     node_status(service->node, &status);
     put_be64(time, (uint64_t)world_real_ms(service->world));
-    response_send_bytes(exchange, health_service_reason(service, &status) == NULL ? 200 : 503,
+    response_send_bytes(exchange, serving_not_ready(service, &status) == NULL ? 200 : 503,
                         "application/octet-stream", time, sizeof(time));
 }
 
@@ -73,6 +74,7 @@ static void call_done(struct peer_call *call) {
 
     CHECK(pthread_mutex_lock(&checker->lock) == 0);
     witness->is_called = false;
+    witness->status = call->code == OK ? call->status : 0;
     if (call->code == OK) {
         witness->failing_ms = 0;
     } else if (call->code != ERR_BUSY && witness->failing_ms == 0) {
@@ -105,7 +107,7 @@ static void call_if_due(struct witness *witness, uint64_t now_ms) {
     call->path = PEER_VITALS_PATH;
     call->content_type = "application/octet-stream";
     call->timeout_ms = CALL_MS;
-    call->is_probe = true;
+    call->is_probe = call->may_be_to_witness = true;
     call->done_cb = call_done;
     call->arg = witness;
     witness->called_ms = now_ms;
@@ -135,7 +137,8 @@ static void want(struct vitals_checker *checker, uint64_t node, const char *regi
 
 /* An isolated peer is not trusted, so it must not be able to take this node out of service. */
 static void want_region(void *arg, const struct peer_region *region) {
-    if (peer_region_is_peer(region) && !peer_region_is_cloud(region) && !region->is_isolated) {
+    if (peer_region_can_be_called(region) && !peer_region_is_cloud(region) &&
+        !region->is_isolated) {
         want(arg, 0, region->name);
     }
 }
@@ -184,6 +187,20 @@ static bool misses_leader(struct vitals_checker *checker, const struct node_stat
     return false;
 }
 
+/* A node answers 403 to a caller that is not a member. One refusal may come from a node that has
+ * missed this node's joining, and one acceptance from another removed node. */
+static bool is_refused(const struct vitals_checker *checker) {
+    size_t n_answers = 0, n_refusals = 0;
+
+    for (size_t i = 0; i < WITNESSES_MAX; i++) {
+        const struct witness *witness = &checker->witnesses[i];
+
+        n_answers += witness->node != 0 && witness->status != 0;
+        n_refusals += witness->node != 0 && witness->status == 403;
+    }
+    return n_refusals > 0 && 2 * n_refusals >= n_answers;
+}
+
 static int compare_offsets(const void *a, const void *b) {
     return (*(const int64_t *)a > *(const int64_t *)b) -
            (*(const int64_t *)a < *(const int64_t *)b);
@@ -228,6 +245,7 @@ static uint64_t turn(void *arg) {
     node_status(service->node, &status);
     CHECK(pthread_mutex_lock(&checker->lock) == 0);
     atomic_store(&vitals->misses_leader, misses_leader(checker, &status, now_ms));
+    atomic_store(&vitals->is_refused, is_refused(checker));
     atomic_store(&vitals->clock_offset_ms, compare_clocks(checker, now_ms, &is_outvoted));
     checker->doubt_ms = !is_outvoted ? 0 : checker->doubt_ms != 0 ? checker->doubt_ms : now_ms;
     is_outvoted = is_outvoted && now_ms - checker->doubt_ms >= DOUBT_MS;
@@ -243,7 +261,7 @@ static uint64_t turn(void *arg) {
                                   "not ready until its clock is corrected"));
     }
     node_set_unfit(service->node, is_outvoted);
-    currency_checker_turn(checker->currency, status.ready);
+    currency_checker_turn(checker->currency);
     return TURN_MS;
 }
 

@@ -60,7 +60,7 @@ const struct json_struct admin_status_json = JSON_STRUCT(status_members);
 
 void admin_status_fill(struct admin_status *out, const struct service *service,
                        const struct node_status *status) {
-    const char *reason = health_service_reason(service, status);
+    const char *reason = serving_not_ready(service, status);
 
     (void)snprintf(out->region, sizeof(out->region), "%s", service->region);
     (void)snprintf(out->not_ready, sizeof(out->not_ready), "%s", reason != NULL ? reason : "");

@@ -9,8 +9,8 @@
 
 struct admin_status {
     char region[LIMIT_REGION_NAME + 1];
-    struct node_status status;     /* `ready` has the meaning that it has for /readyz */
-    char not_ready[HEALTH_REASON]; /* the reason, or ""; former releases send none */
+    struct node_status status;        /* `ready` has the meaning that it has for /readyz */
+    char not_ready[SERVING_SENTENCE]; /* the reason, or ""; former releases send none */
 };
 
 extern const struct json_struct admin_status_json;

@@ -48,6 +48,10 @@ static const struct json_member node_checks_members[] = {
     {"settings", MEMBER_STRUCT, AT(settings), HAS(settings.is_there), .of = &settings_json},
     {"backup_target_unusable", MEMBER_FLAG, AT(is_backup_target_unusable)},
     {"authority_ends", MEMBER_POSITIVE, AT(authority_ends_s)},
+    {"state", MEMBER_TEXT, AT(state)},
+    {"awaited_regions", MEMBER_TEXT, AT(awaited_regions)},
+    {"newcomer", MEMBER_FLAG, AT(is_newcomer)},
+    {"copy_address", MEMBER_TEXT, AT(copy_address)},
 };
 static const struct json_struct node_checks_json = JSON_STRUCT(node_checks_members);
 #undef SELF

@@ -4,6 +4,7 @@
 #define API_STATUS_OVERVIEW_H
 
 #include "api/protocol/cure.h"
+#include "api/serving/verdict.h"
 #include "api/shared_settings.h"
 #include "api/status/group_summary.h"
 #include "api/status/history.h"
@@ -52,6 +53,11 @@ struct overview_node_checks {
     struct settings_report settings;
     bool is_backup_target_unusable;
     int64_t authority_ends_s; /* 0 if unknown */
+    /* e472c3b1 does not report the following members either. */
+    char state[SERVING_STATE];
+    char awaited_regions[SERVING_SENTENCE]; /* their answers would end the region's recovery */
+    bool is_newcomer;
+    char copy_address[64]; /* a clone of the node has lately stopped itself there */
 };
 
 /* The disk, certificate and version fields are valid only if `answers` is set. */

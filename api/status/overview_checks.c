@@ -1,7 +1,9 @@
 #include "api/status/overview_checks.h"
 
 #include "api/identity_home.h"
+#include "api/peer/duplicate_endpoint.h"
 #include "api/serving/health.h"
+#include "api/serving/recovery.h"
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
 #include "api/status/telemetry.h"
@@ -48,10 +50,25 @@ static bool is_backup_target_unusable(const struct service *service) {
     return status.is_unusable;
 }
 
+static void read_verdict(const struct service *service, const struct node_status *status,
+                         struct overview_node_checks *ret) {
+    const char *reason = serving_not_ready(service, status);
+
+    (void)snprintf(ret->not_ready, sizeof(ret->not_ready), "%s", reason != NULL ? reason : "");
+    (void)snprintf(ret->state, sizeof(ret->state), "%s", serving_state(service, status));
+    ret->is_newcomer = serving_find(service, NULL, REASON(NEWCOMER)) != NULL;
+    if (status->ready &&
+        serving_find(service, NULL, REASON(LOST_GROUP) | REASON(WENT_BACK)) != NULL) {
+        (void)recovery_lock(service);
+        (void)snprintf(ret->awaited_regions, sizeof(ret->awaited_regions), "%s",
+                       service->recovery->owing);
+        recovery_unlock(service);
+    }
+}
+
 void overview_node_checks_read(const struct service *service, const struct node_status *status,
                                struct overview_node_checks *ret) {
     struct census *census = census_of(service);
-    const char *reason = health_service_reason(service, status);
     const int64_t offset_ms = atomic_load(&service->vitals.clock_offset_ms);
     struct engine_metrics store;
 
@@ -60,7 +77,8 @@ void overview_node_checks_read(const struct service *service, const struct node_
         return;
     }
     engine_metrics(service->engine, &store);
-    (void)snprintf(ret->not_ready, sizeof(ret->not_ready), "%s", reason != NULL ? reason : "");
+    read_verdict(service, status, ret);
+    duplicate_read_last(ret->copy_address);
     ret->disk_reserve = status->disk_reserve;
     const uint64_t inodes = service->data != NULL ? disk_free_inodes(service->data) : UINT64_MAX;
 
@@ -69,7 +87,7 @@ void overview_node_checks_read(const struct service *service, const struct node_
     ret->emergency_bytes = (uint64_t)metric_now(METRIC_DISK_HELD, 0);
     ret->emergency_target = (uint64_t)metric_now(METRIC_DISK_HELD_TARGET, 0);
     ret->store_errors = store.errors;
-    ret->is_stuck = health_stuck_reason(service, status) != NULL;
+    ret->is_stuck = serving_verdict(service, status, FAILS_LIVE) != NULL;
     ret->is_damaged = status->is_damaged;
     ret->is_store_unchecked = !store.is_checked && store.table_bytes > QUICKLY_CHECKED_BYTES;
     ret->has_store_check_failed = store.has_check_failed;

@@ -1,6 +1,7 @@
 /* Builds the lists of findings, and checks each region's nodes and secrets. */
 #include "api/status/overview_judge.h"
 
+#include "api/peer/duplicate_endpoint.h"
 #include "base/print.h"
 #include "model/levels.h"
 
@@ -225,7 +226,7 @@ static bool is_failure_explained(const struct judge *judge, const struct overvie
     return node->checks.is_stuck || node->checks.is_damaged || node->checks.has_wrong_clock ||
            node->is_sealed || node->is_outdated || node->has_twin || node->is_disk_full ||
            (node->checks.unrecorded > 0 && node->checks.failing_sinks[0] != '\0') ||
-           judge->region->leader == 0;
+           node->checks.awaited_regions[0] != '\0' || judge->region->leader == 0;
 }
 
 static void judge_node_checks(struct judge *judge, const struct overview_node *node) {
@@ -359,6 +360,16 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
                "The node's disk has lost acknowledged writes, so it neither votes nor serves.");
         explain_quorum(judge, node);
         advise_rebuild(judge);
+    }
+    if (node->checks.copy_address[0] != '\0') {
+        REPORT(judge, PROBLEM_NODE_CLONED,
+               "A clone of the node's machine was started at %s, and has stopped its server.",
+               node->checks.copy_address);
+        ADVISE(judge, STOP_DUPLICATE,
+               "Delete the clone's data folder and keys. If it started while this node is down, it "
+               "would serve its older state.");
+        ADVISE_WAIT(judge, DUPLICATE_NOTICE_MINUTES,
+                    "The notice ends 15 minutes after the clone's last start.");
     }
     if (node->is_sealed) {
         REPORT(judge, PROBLEM_NODE_SEALED, "The node is sealed, so it serves no secrets.");
@@ -640,6 +651,7 @@ static void judge_region(struct judge *judge) {
         judge_witness_links(judge);
         return;
     }
+    judge_doubts(judge);
     judge_peers(judge);
     judge_failover_groups(judge);
     judge_identities(judge);

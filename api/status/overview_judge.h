@@ -115,6 +115,7 @@ bool judge_are_identities_writable(const struct overview *overview,
 /* Call this only if a failover group with the same members fails over by itself. */
 void judge_advise_automatic_identities(struct judge *judge, const struct group_summary *identities);
 void judge_identities(struct judge *judge);
+void judge_doubts(struct judge *judge);
 void judge_backup(struct judge *judge);
 void judge_losses(struct judge *judge);
 /* `own` is the report of the node that is being evaluated. */

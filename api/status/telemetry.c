@@ -2,7 +2,6 @@
 
 #include "api/request_metrics.h"
 #include "api/response.h"
-#include "api/serving/currency.h"
 #include "api/serving/health.h"
 #include "api/status/backup_report.h"
 #include "api/status/census.h"
@@ -209,13 +208,14 @@ static void collect(void *arg) {
     char text[NODE_ID_TEXT + 1];
 
     node_status(telemetry->service->node, &status);
-    status.ready = health_service_reason(telemetry->service, &status) == NULL;
-    metric_set(METRIC_NODE_STUCK, health_stuck_reason(telemetry->service, &status) != NULL);
+    status.ready = serving_not_ready(telemetry->service, &status) == NULL;
+    metric_set(METRIC_NODE_STUCK, serving_verdict(telemetry->service, &status, FAILS_LIVE) != NULL);
     metric_set(METRIC_NODE_CLOCK_OFFSET, atomic_load(&telemetry->service->vitals.clock_offset_ms));
     (void)node_id_text(status.id, text);
     metrics_label(METRIC_BY_NODE, 0, text);
     collect_node(&status, keyring_is_sealed(telemetry->service->keyring));
-    metric_set(METRIC_NODE_CURRENT, status.ready && currency_holds(telemetry->service->currency));
+    metric_set(METRIC_NODE_CURRENT,
+               serving_verdict(telemetry->service, &status, FAILS_CURRENT) == NULL);
     collect_leader(telemetry->service, &status);
     collect_groups(telemetry, &status);
     collect_install(telemetry->installer);

@@ -90,7 +90,7 @@ static void write_certificates(struct buf *out, const struct telemetry *telemetr
 void telemetry_status_write(struct buf *out, const struct telemetry *telemetry,
                             const struct node_status *status, const struct telemetry_disk *disk) {
     const bool is_sealed = keyring_is_sealed(telemetry->service->keyring);
-    const char *reason = health_service_reason(telemetry->service, status);
+    const char *reason = serving_not_ready(telemetry->service, status);
     struct backup_brief backup;
 
     buf_append_u8(out, '{');

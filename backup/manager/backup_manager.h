@@ -38,6 +38,9 @@ struct backup_manager_options {
     uint64_t log_interval_ms;
     uint64_t check_interval_ms;
     uint64_t verify_interval_ms; /* 0 disables verification */
+    /* Nothing goes to `target` while this optional callback returns true. */
+    bool (*is_held_cb)(const void *arg);
+    const void *is_held_arg;
 };
 
 /* The caller owns *ret. Returns ERR_INVALID_PARAMETER for an invalid target or credentials. */

@@ -324,6 +324,8 @@ uint64_t manager_keep_backups(void *arg) {
     }
     if (options->target == NULL || !node_is_current_leader(options->node)) {
         rest(manager);
+    } else if (options->is_held_cb != NULL && options->is_held_cb(options->is_held_arg)) {
+        return REST_MS / 10;
     } else if (!keyring_is_sealed(options->keyring) &&
                world_mono_ms(options->world) >= manager->backups.next_ms) {
         settle(manager, look_after(manager, &err), &err);

@@ -279,6 +279,10 @@ uint64_t manager_send_log(void *arg) {
         rest(manager);
         return manager->options.log_interval_ms;
     }
+    if (manager->options.is_held_cb != NULL &&
+        manager->options.is_held_cb(manager->options.is_held_arg)) {
+        return ROOT_POLL_MS;
+    }
     manager_watch_proof(manager);
     is_broken = begin(manager, now_ms);
     if (is_keyring_behind(manager)) {

@@ -28,6 +28,9 @@ struct job_host {
     struct peer_regions *regions; /* may be NULL */
     bool shares_identities;
     bool is_witness;
+    /* Reports that the store has every group that `peer` has named. May be NULL. */
+    void (*groups_named_cb)(const void *arg, const char *peer, const char *protected_names);
+    const void *groups_named_arg;
 };
 
 /* The reason why a wait has ended. Only JOB_OVER is false. */

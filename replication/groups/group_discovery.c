@@ -10,6 +10,7 @@
 #include "storage/groups/group_role.h"
 #include "storage/groups/groups.h"
 
+#include <stdio.h>
 #include <string.h>
 
 void group_discovery_ask(struct buf *out) {
@@ -38,8 +39,19 @@ static enum errc append_report(const struct view *view, const Redoubt__Group *gr
     return wire_append(out, &part.base) ? OK : ERR_NO_MEMORY;
 }
 
+static void list_names(const Redoubt__GroupConfig *config, char names[REGION_LIST]) {
+    for (size_t i = 0; i < config->n_members; i++) {
+        region_list_add(names, REGION_LIST, config->members[i]->region);
+    }
+    for (size_t i = 0; i < config->n_kept_names; i++) {
+        region_list_add(names, REGION_LIST, config->kept_names[i]);
+    }
+}
+
 enum errc group_discovery_answer(const struct view *view, const char *asker, struct buf *out) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    Redoubt__WireVerdicts part = REDOUBT__WIRE_VERDICTS__INIT;
+    char names[REGION_LIST] = "";
     enum errc code = view_all_groups(view, &groups);
 
     for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
@@ -47,9 +59,15 @@ enum errc group_discovery_answer(const struct view *view, const char *asker, str
 
         if (!group->is_leaving && group_has_voter(group->config, asker)) {
             code = append_report(view, group, groups->region, asker, out);
+        } else if (!group->is_leaving && !config_is_of_identities(group->config) &&
+                   group->config->prefix[0] == '\0') {
+            list_names(group->config, names);
+            part.protected_names = names;
         }
     }
-    return code;
+    return code != OK || part.protected_names == NULL || wire_append(out, &part.base)
+               ? code
+               : ERR_NO_MEMORY;
 }
 
 static bool join(struct job *job, Redoubt__GroupReport *report) {
@@ -65,7 +83,8 @@ static bool join(struct job *job, Redoubt__GroupReport *report) {
     return code == OK;
 }
 
-bool group_discovery_join(struct job *job, const struct buf *response) {
+bool group_discovery_join(struct job *job, const struct buf *response,
+                          char protected_names[REGION_LIST]) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     struct view *view = view_new(job_host(job)->engine);
     Redoubt__WireVerdicts *answer = NULL;
@@ -88,6 +107,9 @@ bool group_discovery_join(struct job *job, const struct buf *response) {
             groups_find_id(groups, report->id) == NULL) {
             is_done = join(job, report);
         }
+    }
+    if (answer->protected_names != NULL) {
+        (void)snprintf(protected_names, REGION_LIST, "%s", answer->protected_names);
     }
     redoubt__wire_verdicts__free_unpacked(answer, &memory.allocator);
     return is_done;

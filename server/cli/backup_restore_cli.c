@@ -7,6 +7,7 @@
 #include "base/print.h"
 #include "cluster/raft/bootstrap.h"
 #include "crypto/root_key/root_source.h"
+#include "replication/groups/doubt.h"
 #include "server/cli/backup_source.h"
 #include "server/command/age_text.h"
 #include "server/config/stored_settings.h"
@@ -164,6 +165,9 @@ static enum errc restore_region(struct restore *restore, struct err *err) {
     }
     if (code == OK) {
         code = finish_store(restore, err);
+    }
+    if (code == OK) {
+        code = doubt_note_restore(restore->node.config->data, restore->node.config->region, err);
     }
     if (code == OK) {
         code = put_in_place(restore, err);

@@ -462,4 +462,17 @@ const struct command region_commands[] = {
      .example = "eu-west-1",
      .operation = "ResumeRegion",
      .success = "Resumed replication to {region}."},
+    {.words = "region accept-state",
+     .summary = "Serve this region's state as it is, without waiting for its peers",
+     .description = "A region that may have lost a failover group waits for its peers, and a new "
+                    "region waits to become a member. Run this on one of its nodes if the peers "
+                    "are lost for good, or if the region is meant to stay outside the group.",
+     .args = ARGS(OPT_CONFIG,
+                  OPT_SWITCH("accept-data-loss",
+                             "Accept that the region may serve older values and rights",
+                             .member = "accept_data_loss"),
+                  OPT_JSON),
+     .example = "--accept-data-loss",
+     .operation = "AcceptRegionState",
+     .success = "{region} does not wait for its peers."},
     {0}};

@@ -111,7 +111,7 @@ enum errc site_open(struct site *site, const char *folder, const char *data, str
 
 /* Deletes only the node's own files, because the folder may contain other files. */
 static void remove_data(const char *data) {
-    static const char *const names[] = {"store", "members", "node-id"};
+    static const char *const names[] = {"store", "members", "node-id", "doubt", "peers"};
     char path[PATH_MAX];
     enum errc code = act_as_owner(data, NULL);
 
@@ -152,6 +152,9 @@ enum errc site_check_new(const struct site *site, struct err *err) {
 
 void site_claim_data(struct site *site) {
     site->has_made_data = !site_has_data(site);
+    if (site->has_made_data) {
+        remove_data(site->data); /* a new node must not inherit the peers of a former one */
+    }
 }
 
 const char *site_path(const struct site *site, const char *name, char out[PATH_MAX]) {

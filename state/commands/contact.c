@@ -110,6 +110,10 @@ static void judge_own(const struct apply_context *context, const Redoubt__Lives 
             contact->has_compare = true;
             contact->compare = context->seq;
         }
+        if (context->level >= LEVEL_OF_LOSS_MARKS) {
+            contact->has_went_back = true;
+            contact->went_back = lives_present(lives);
+        }
         return;
     }
     moment_clear(&contact->lost);

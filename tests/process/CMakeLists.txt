@@ -97,6 +97,7 @@ needs(python3-pip tools_keys)
 needs("python3-pip;python3-venv;maven;default-jdk-headless" kit_downloads)
 needs(nginx-light balancers history_groups tools_group_keys)
 needs(haproxy balancers)
+needs(python3-venv balancers)
 needs("iproute2;golang-go;ca-certificates" soak)
 needs("build-essential;debhelper;rpm;mmdebstrap;systemd;systemd-container;skopeo;umoci" packages portable)
 needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd production)
@@ -106,6 +107,7 @@ needs("lintian;curl;jq" packages)
 needs("cpio;iproute2;mount;qemu-user-static;python3-pip;python3-venv;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
 
 # The former releases that a file runs, besides those that it names in a call of release_binary().
+set(RELEASES_first_site 0.3.0 e472c3b1)
 set(RELEASES_monitoring 0.2.0)
 set(RELEASES_upgrade 0.1.0 0.2.0 0.3.0)
 

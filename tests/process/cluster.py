@@ -328,8 +328,13 @@ class Cluster:
             return str(error)
 
     def has_started(self, node):
-        """Returns true if the node is ready, or lacks only identities that it cannot get."""
-        return self.health(node)[0] == 200 or (not self.can_reach_home() and "copied the identities" in (self.why_not_ready(node) or ""))
+        """Returns true if the node is ready, or lacks only identities or groups that it may be unable to get."""
+        if self.health(node)[0] == 200:
+            return True
+        reason = self.why_not_ready(node) or ""
+        if " lost " in reason:
+            return set(self.nodes_of()) - set(self.processes) or self.paused or "faults = true" in self.config(node).read_text()
+        return not self.can_reach_home() and "copied the identities" in reason
 
     def wait_ready(self, name, seconds=START_SECONDS):
         """Waits until every running node of the region, or this one, has started."""

@@ -5,10 +5,13 @@ import json
 import socket
 import ssl
 import struct
+import subprocess
+import sys
 import time
 
 import pytest
 
+import current_sdk
 import groups
 import wire
 from administrator import records
@@ -16,6 +19,7 @@ from balancer import shipped_haproxy, shipped_nginx
 from cluster import REGIONS, Cluster, eventually
 from groups import EAST, EUROPE, WEST
 from databases import free_port
+from machine import lacks
 from test_agent import Agent
 from test_group_automatic import NAME
 from test_one_name import BEHIND, cut_off, deployment, environment, lose_the_primary_beside_a_lagging_member, wait_protected
@@ -123,6 +127,26 @@ def test_a_shipped_configuration(kind):
         for client in clients * 2:
             answer = client.get_secret_value(SecretId=NAME)
             assert (answer["SecretString"], answer["ResponseMetadata"]["HTTPHeaders"]["x-redoubt-region"]) == ("5", EUROPE)
+
+
+def test_a_current_sdk_outlasts_a_member_that_is_cut_off():
+    try:
+        current_sdk.install()
+    except LookupError as error:
+        lacks(f"a current boto3: {error}")
+    with balanced("haproxy") as cluster:
+        command = [sys.executable, current_sdk.__file__, cluster.endpoint("balancer"), NAME]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                              env=cluster.environment() | {"AWS_CA_BUNDLE": str(cluster.ca)}) as writers:
+            assert writers.stdout.readline()
+            for _ in range(3):
+                cut_off(cluster, EUROPE)
+                time.sleep(5)
+                cluster.spoil({})
+                time.sleep(3)
+            outcomes = writers.communicate("")[0].splitlines()
+    # On a busy machine HAProxy's checks can time out, so only the refusals of that member count.
+    assert [line for line in outcomes if f"{EUROPE} cannot reach" in line] == [] and "retries 1" in outcomes
 
 
 def test_only_listed_balancers_name_the_client():

@@ -15,6 +15,9 @@ from cure_tests import cure, restart, set_links
 from groups import EAST, EUROPE, GROUP, WEST
 from releases import release_binary
 from runbook import region_command
+from test_group_home import rebuild
+from test_one_name import is_current
+from test_recovery import clone, expect_stop
 
 pytestmark = [pytest.mark.simulated, pytest.mark.only_simulated, pytest.mark.usefixtures("fresh_hosts")]
 AUTOMATIC, MAJORITY, SPARE = ("--acks", "majority", "--automatic"), ("--acks", "majority"), "ap-south-1"
@@ -218,3 +221,41 @@ def test_a_group_of_a_former_release():
         shown = cure(cluster, "group_versions_unguarded",
                      remove_cause=lambda node: groups.command(cluster, node, "failover-group", "update", GROUP, "--add-key", former))
         assert f"--add-key {former}" in shown
+
+
+@pytest.mark.parametrize("will_return", [True, False])
+def test_a_rebuilt_region_starts_alone(start, will_return):
+    cluster = start(AUTOMATIC)
+    cluster.kill(WEST)
+    cluster.kill(EUROPE)
+    rebuild(cluster, EAST)
+    cluster.start(EAST, wait=False)
+    time.sleep(10)
+    cure(cluster, "region_recovering", yes=will_return, leaves=[] if will_return else ["region_down"])
+    assert len(cluster.client(EAST).list_secrets()["SecretList"]) == will_return
+
+
+@pytest.mark.parametrize("stays_outside", [True, False])
+def test_a_new_region_is_no_member(stays_outside):
+    with Cluster([*REGIONS, SPARE]) as cluster:
+        groups.command(cluster.start(*REGIONS), EAST, "failover-group", "create", "all", "--regions", ",".join(REGIONS), *AUTOMATIC)
+        cluster.client(EAST).create_secret(Name=NAME, SecretString="first")
+        time.sleep(5)
+        cluster.kill(WEST)
+        restart(cluster.start(SPARE), SPARE)
+        time.sleep(3)
+        client = cluster.client(WEST, via=SPARE)  # the client signs for the lost region
+        client.put_secret_value(SecretId=NAME, SecretString="second")
+        assert client.get_secret_value(SecretId=NAME)["SecretString"] == "second" and not is_current(cluster, SPARE)
+        cluster.start(WEST)
+        time.sleep(12)
+        cure(cluster, "region_not_member", yes=stays_outside)
+        restart(cluster, SPARE)
+        time.sleep(3)
+        assert is_current(cluster, SPARE)
+
+
+def test_a_regions_only_node_is_cloned():
+    with Cluster([EAST, WEST]) as cluster, clone(cluster.start(), WEST) as start_clone:
+        expect_stop(start_clone())
+        cure(cluster, "node_cloned", stop_duplicate=lambda node: None)

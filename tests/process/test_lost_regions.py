@@ -208,8 +208,8 @@ def test_a_region_gets_another_root_key():
             join(cluster, node, first, token, ca)
             cluster.start(node, wait=False)
             wait_voter(cluster, first, node)
-        assert cluster.listed(first) == {}  # a new store knows no other region
-        cluster.add(first, WEST)
+        assert list(cluster.listed(first)) == [WEST]
+        cluster.add(first, WEST)  # a script for a former release repeats this
         assert not region_json(cluster, EAST, "rejoin")["secrets"]
         region_command(cluster, follower, "return", EAST, "--all")
         for i in range(3):

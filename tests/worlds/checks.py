@@ -211,7 +211,7 @@ def read_at_random(world):
 
 def check_processes(world):
     for node, process in world.deployment.processes.items():
-        if process.poll() is not None:
+        if process.poll() is not None and not world.deployment.has_stopped_itself(node):
             world.report("crash", f"{node} has ended with {process.returncode}:\n{world.deployment.tail(node, 1500)}")
             raise End
 

@@ -79,6 +79,12 @@ class Deployment(Cluster):
                                             self.config(name).read_text()))
         return name
 
+    def has_stopped_itself(self, node):
+        return "~copy" in node and self.processes[node].poll() == 1 and "this machine is a clone" in self.tail(node, 1500)
+
+    def remove_copy(self, node):
+        (self.processes.pop if self.has_stopped_itself(node) else self.kill)(node)
+
     def nodes_of(self, *names):
         return [node for name in names or self.places for node in self.machines
                 if node == name or ("~" not in node and self.region_of(node) == name)]

@@ -21,31 +21,15 @@ class Known:
 # The first row that fits explains a violation, so the narrower rows come first.
 KNOWN = [
     # Whether a node may serve
-    Known("started-alone", "A region that has lost its group, and starts without reaching any member, serves clients as if it had no group. "
-          "Its tokens work nowhere else. A region with a witness waits instead.",
-          "secret-kept identity-kept token serves", "started-alone !unanswered|damaged-site !witness", (62, 94, 126)),
-    Known("replacement-fails-clients", "A new site passes its health checks before it is a member, and cannot serve the group's secrets.",
-          "serves secret-kept identity-kept token", "new-site-waits !lost-site-back", (573, 1437, 2173)),
-    Known("first-site-stays-empty", "The site that `init` has made keeps its peers only in its store. Rebuilt, it serves as an empty deployment.",
-          "secret-kept identity-kept token serves writes identity-writes key-calls status cure", "installed first-site-emptied", (1000001, 1000049)),
-    Known("later-peers-are-forgotten", "A site that is rebuilt or restored refuses the sites that were invited after that state.",
-          "cure writes identity-writes key-calls serves secret-kept identity-kept", "installed before-new-site", (41, 247, 395)),
-    Known("ready-but-refusing", "A site with a witness that has lost its data passes /readyz while it refuses every secret.",
-          "serves", "witness damaged-site unanswered !passes-current", (1000030, 1000094, 1000126)),
-    Known("restored-site-refuses-keys", "A site that lacks identities after a restore passes /readyz, and refuses valid keys with an error that no "
-          "SDK retries.", "serves", "damaged-site !unanswered !passes-current", (1000020, 1000032, 1000042)),
-    Known("wrong-clock-passes", "A region of one node passes its health checks while its clock makes it refuse every signature.",
-          "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000122, 1000130)),
+    Known("later-peers-are-forgotten", "A site whose whole disk goes back to a snapshot refuses the sites that were invited after that state.",
+          "cure writes identity-writes key-calls serves secret-kept identity-kept", "installed snapshot before-new-site", (41,)),
+    Known("wrong-clock-passes", "A region of one node that hears fewer than two other places passes its health checks while its clock makes it "
+          "refuse every signature.",
+          "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
     Known("dates-stay-ahead", "For some seconds after its clock was set back, a node issues sessions with the wrong date. They count as expired.",
           "identity-kept", "was-ahead expired", (1020194,)),
-    Known("clone-stops-group", "A copy of a machine stops the writes or the failovers of the whole group, and `status` does not name it.",
-          "writes identity-writes key-calls status cure", "during-clone", (1000016, 1000074)),
     Known("clones-end-quorum", "After copies of two of its three nodes have run at once, a region has no leader until somebody recovers it.",
           "writes identity-writes key-calls cure", "quorum-cloned", (1020208,)),
-    Known("clone-leaves-doubt", "After a copy of a region has run, its peers go on verifying the replicas.",
-          "cure", "cloned kind-replicas_unconfirmed", (122,)),
-    Known("sdk-attempts", "A member that is cut off refuses all attempts of a current SDK before the balancer has noticed.",
-          "sdk", "at-struck-member|at-former-site", (16, 24, 42)),
 
     # `protect` on an account that is in use
     Known("protect-changes-access", "`protect` lets callers read what they could not read, and locks others out.",
@@ -63,7 +47,7 @@ KNOWN = [
     Known("advice-for-a-lost-site", "`invite` advises a command on a site that is lost.", "advice", "step-invite", (573, 3)),
     Known("removed-site-serves", "A site that was replaced and boots again passes /readyz?current. If it has heard of its removal, it also "
           "acknowledges new secrets that the group never gets.",
-          "serves secret-kept identity-kept token event status cure", "lost-site-back", (1000669, 29)),
+          "serves secret-kept identity-kept token event status cure sdk", "lost-site-back", (1000669, 29)),
     Known("old-witness-votes", "A witness that was replaced and boots again is still accepted, and keeps its successor from counting.",
           "cure witness writes identity-writes key-calls", "old-witness-back", (1000797, 1001789)),
     Known("outside-replica-fails", "A restored primary gets its writes back from its group, but a replica outside the group that has those writes "

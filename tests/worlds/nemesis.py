@@ -178,12 +178,16 @@ class Nemesis(Health):
             boot(offset)
 
     def clone(self):
-        """Starts a copy of a running machine at another address. The original stands aside with it, so the checks do not need that node."""
+        """Starts a copy of a running machine at another address. In a region of several nodes, the original stands aside with it.
+        A region's only node must go on serving, and the copy must stop by itself."""
         nodes = [node for node in self.deployment.nodes_of(*self.deployment.members) if self.is_free(node)]
         if nodes and not self.damaged:
             node = self.rng.choice(nodes)
             copy = self.deployment.copy_machine(node)
-            self.hold("clone", node, lambda: self.deployment.kill(copy))
+            if "/" in node:
+                self.hold("clone", node, lambda: self.deployment.remove_copy(copy))
+            else:
+                self.begin(Fault("clone", f"clone {node}", undo=lambda: self.deployment.remove_copy(copy), is_visible=False))
             self.world.circumstances.add("cloned")
             cloned = {each for fault in self.active if fault.kind == "clone" for each in fault.nodes}
             if len(cloned.intersection(self.deployment.nodes_of(self.deployment.region_of(node)))) > 1:

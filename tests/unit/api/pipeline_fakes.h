@@ -22,12 +22,13 @@
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
+#include "api/peer/duplicate_endpoint.h"
 #include "api/peer/key_use_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/request.h"
-#include "api/request_regions.h"
 #include "api/serving/currency_check.h"
+#include "api/serving/recovery.h"
 #include "api/serving/vitals.h"
 #include "api/sign_in_calls.h"
 #include "api/status/overview_checks.h"
@@ -221,14 +222,6 @@ enum { REMOVED_NODE = 99 };
 bool node_has_member(const struct node *node, uint64_t id) {
     return id != 0 && id != REMOVED_NODE;
 }
-bool confirmation_is_over(struct confirmation *confirmation, struct engine *engine,
-                          struct peer_regions *regions, const struct world *world) {
-    return true;
-}
-bool confirmation_awaits_witness(struct confirmation *confirmation, struct peer_regions *regions,
-                                 const struct world *world) {
-    return false;
-}
 bool node_is_leader(const struct node *node) {
     return !fake.is_follower;
 }
@@ -328,6 +321,21 @@ void key_uses_store_handle(struct exchange *exchange, const struct service *at) 
 }
 void primaries_handle(struct exchange *exchange, const struct service *at) {
     fail();
+}
+void recovery_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+void duplicate_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+void duplicate_check_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+void recovery_note_claim(const struct service *at, const char *claimant) {
+    fail();
+}
+bool recovery_find_sponsor(const struct service *at, const char *region, char out[REGION_TEXT]) {
+    return false;
 }
 void currency_handle(struct exchange *exchange, const struct service *service) {
     fail();

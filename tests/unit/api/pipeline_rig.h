@@ -186,11 +186,16 @@ static inline void pause_over(void) {
 }
 
 static inline void answered(int status, const char *error, const char *body) {
+    const bool is_ready =
+        fake.barrier == OK && (service.trail == NULL || trail_is_working(service.trail));
+    const bool delays_retry = status >= 500 && !is_ready &&
+                              strstr(body, errc_sentence(ERR_BUSY)) == NULL &&
+                              strstr(body, errc_sentence(ERR_OUTCOME_UNKNOWN)) == NULL;
     char headers[512];
 
-    (void)snprintf(headers, sizeof(headers), REQUEST_ID "%s%s%s",
+    (void)snprintf(headers, sizeof(headers), REQUEST_ID "%s%s%s%s",
                    error != NULL ? "x-amzn-ErrorType: " : "", error != NULL ? error : "",
-                   error != NULL ? "\r\n" : "");
+                   error != NULL ? "\r\n" : "", delays_retry ? "x-amz-retry-after: 1500\r\n" : "");
     assert_int_equal(exchange.replies, 1);
     assert_int_equal(exchange.status, status);
     assert_string_equal(exchange.headers, headers);

@@ -27,7 +27,7 @@ static void shipper_begin(size_t n_told) {
     rig.bindings[JOB_COMPARISONS] = (struct job_binding){anti_entropy_job, &comparisons};
     rig.bindings[JOB_WATERMARKS] = (struct job_binding){watermarks_job, NULL};
     rig_start((struct job_host){EAST, &fake_world, options.engine, &the_node, options.keyring,
-                                options.client, options.regions, false, false});
+                                options.client, options.regions, false, false, NULL, NULL});
 }
 
 static int setup(void **state) {

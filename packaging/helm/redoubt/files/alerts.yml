@@ -50,7 +50,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          problems: node_not_ready
+          problems: node_not_ready region_recovering
           runbook: docs/monitoring.md#health-checks
           summary: Node {{ $labels.instance }} of {{ $labels.region }} runs but is not ready.
           description: GET /readyz on its metrics listener gives the reason.

@@ -494,6 +494,8 @@ static const struct pinned_op {
     {"AddRegion", "POST /v1/regions/add", "{region:s!,addresses:s!,how:s}", NULL},
     {"IntroduceRegion", "POST /v1/regions/introduce", "{region:s!,addresses:s!,how:s,principal:s}",
      NULL},
+    {"AcceptRegionState", "POST /v1/regions/accept-state", "{accept_data_loss:b}",
+     "{region:s,changed:b}"},
     {"PauseRegion", "POST /v1/regions/pause", "{region:s!}", NULL},
     {"ResumeRegion", "POST /v1/regions/resume", "{region:s!}", NULL},
     {"ReadRegionTies", "POST /v1/regions/ties", "{region:s!,after:s}",

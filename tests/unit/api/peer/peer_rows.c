@@ -5,6 +5,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
+#include "api/peer/duplicate_endpoint.h"
 #include "api/peer/key_use_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
@@ -14,6 +15,7 @@
 #include "api/peer/touch_endpoint.h"
 #include "api/pipeline/request_state.h"
 #include "api/serving/currency_check.h"
+#include "api/serving/recovery.h"
 #include "api/serving/vitals.h"
 #include "api/status/overview_checks.h"
 #include "tests/unit/support/admin_ops_fake.h"
@@ -112,6 +114,18 @@ void touch_handle(struct exchange *exchange, const struct service *service) {
 }
 void primaries_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
+}
+void recovery_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
+void duplicate_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
+void duplicate_check_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
+void recovery_note_claim(const struct service *service, const char *claimant) {
+    fail();
 }
 void currency_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
@@ -227,6 +241,9 @@ static const struct expected {
     {"POST", "/v1/overview/region", true, false, false},
     /* A region gets that report of a third region, if the third one lists it as a peer. */
     {"POST", "/v1/overview/relay", true, false, false},
+    /* A region learns who answers at its own address, and whether a node id is this node's. */
+    {"POST", "/v1/duplicate", true, false, false},
+    {"POST", "/v1/duplicate/check", true, false, false},
     /* A region learns that its requests arrive. */
     {"POST", "/v1/ping", true, false, false},
     {"POST", "/v1/ping/retry", true, false, false},
@@ -246,6 +263,7 @@ static const struct expected {
     {"POST", "/v1/replicate/for", false, true, false},
     {"POST", "/v1/groups/probe/for", false, true, false},
     {"POST", "/v1/groups/verdict", false, true, false},
+    {"POST", "/v1/groups/doubt", false, true, false},
     {"POST", "/v1/touch", false, true, false},
     {"POST", "/v1/clock", false, true, false},
     /* The whole state. */
@@ -338,8 +356,9 @@ static void test_the_certificate_of_a_witness(void **state) {
         const struct peer_path *row = &peer_paths[i];
 
         has_witness_certificate = true;
-        expect(row, "eu-north-1", MEMBER,
-               is_among(OF_A_VOTE "/v1/certificates/renew /v1/settings/witness ", row));
+        expect(
+            row, "eu-north-1", MEMBER,
+            is_among(OF_A_VOTE "/v1/certificates/renew /v1/settings/witness /v1/duplicate ", row));
         expect(row, "eu-west-1", MEMBER, is_among("", row));
         expect(row, "us-east-1", MEMBER, is_among("", row));
         has_witness_certificate = false;
@@ -353,7 +372,7 @@ static void test_the_paths_of_a_witness(void **state) {
     for (size_t i = 0; i < peer_paths_len; i++) {
         expect(&peer_paths[i], "eu-west-1", MEMBER,
                is_among(OF_A_VOTE "/v1/region /v1/promotions/witness /v1/overview/region "
-                                  "/v1/regions/introduce /v1/groups/state ",
+                                  "/v1/regions/introduce /v1/groups/state /v1/duplicate/check ",
                         &peer_paths[i]));
     }
     is_witness = false;

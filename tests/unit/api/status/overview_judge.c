@@ -254,6 +254,10 @@ static void test_failures_of_nodes(void **state) {
 
     FINDS("", (void)0);
     FINDS("node_not_ready", SAY(checks->not_ready, "it fetches a snapshot"));
+    FINDS("region_recovering", SAY(checks->not_ready, "lost"),
+          SAY(checks->awaited_regions, "eu-west-1"));
+    FINDS("(region_not_member)", checks->is_newcomer = true);
+    FINDS("(node_cloned)", SAY(checks->copy_address, "192.0.2.1"));
     FINDS("node_sealed", SAY(checks->not_ready, "sealed"); region.nodes[0].is_sealed = true);
     FINDS("", checks->disk_reserve = 16);
     FINDS("disk_low", checks->disk_reserve = 17);

@@ -126,23 +126,23 @@ static void test_status_at_its_largest(void **state) {
 static void test_reasons(void **state) {
     struct node_status status = {.role = "follower", .ready = true};
 
-    assert_null(health_reason(&status, false));
-    assert_non_null(strstr(health_reason(&status, true), "sealed"));
+    assert_null(serving_explain_status(&status, false));
+    assert_non_null(strstr(serving_explain_status(&status, true), "sealed"));
     status.ready = false;
-    assert_non_null(strstr(health_reason(&status, false), "no leader"));
+    assert_non_null(strstr(serving_explain_status(&status, false), "no leader"));
     status.leader = 1;
-    assert_non_null(strstr(health_reason(&status, false), "not heard from"));
+    assert_non_null(strstr(serving_explain_status(&status, false), "not heard from"));
     status.commit = 2;
     status.applied = 1;
-    assert_non_null(strstr(health_reason(&status, false), "not yet applied"));
+    assert_non_null(strstr(serving_explain_status(&status, false), "not yet applied"));
     status.is_disk_full = true;
-    assert_non_null(strstr(health_reason(&status, false), "disk is full"));
+    assert_non_null(strstr(serving_explain_status(&status, false), "disk is full"));
     status.is_installing = true;
-    assert_non_null(strstr(health_reason(&status, false), "snapshot"));
+    assert_non_null(strstr(serving_explain_status(&status, false), "snapshot"));
     status = (struct node_status){.role = "leader", .leader = 1};
-    assert_non_null(strstr(health_reason(&status, false), "majority"));
+    assert_non_null(strstr(serving_explain_status(&status, false), "majority"));
     status.is_outdated = true;
-    assert_non_null(strstr(health_reason(&status, false), "older than what the node has"));
+    assert_non_null(strstr(serving_explain_status(&status, false), "older than what the node has"));
 }
 
 static int64_t gauge(enum metric metric) {

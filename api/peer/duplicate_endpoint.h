@@ -1,0 +1,41 @@
+/* Tells the only node of a region whether it is a copy of a running machine (cluster/REGION.md, "A
+ * copy of a region's only node").
+ *
+ * The node sends a query to DUPLICATE_PATH of a peer. The peer passes it on to DUPLICATE_CHECK_PATH
+ * at the address that it has for the node's region, and reports which process has answered. */
+#ifndef API_PEER_DUPLICATE_ENDPOINT_H
+#define API_PEER_DUPLICATE_ENDPOINT_H
+
+#include "api/request.h"
+#include "model/json_struct.h"
+
+#define DUPLICATE_PATH       "/v1/duplicate"
+#define DUPLICATE_CHECK_PATH "/v1/duplicate/check"
+
+enum { DUPLICATE_ADDRESS = 64, DUPLICATE_NOTICE_MINUTES = 15 };
+
+struct duplicate_query {
+    uint64_t node, process;
+    uint64_t life;                   /* the region's present life, or 0 */
+    bool is_stopping;                /* the sender has learnt that it is a copy */
+    char address[DUPLICATE_ADDRESS]; /* the peer adds the sender's IP address */
+};
+
+/* Both of the first two members are false if nobody has answered, or another node has. */
+struct duplicate_answer {
+    bool is_original;  /* the sender itself has answered */
+    bool is_copy;      /* another process with the sender's node id has answered */
+    bool is_overtaken; /* the peer has heard of a later life, and so refuses the sender's batches */
+};
+
+extern const struct json_struct duplicate_query_json, duplicate_answer_json;
+
+/* Returns a random number that identifies this process. Any thread may call these two functions. */
+uint64_t duplicate_process_id(void);
+/* Writes the address of a copy of this node that has stopped lately, or "". */
+void duplicate_read_last(char out[DUPLICATE_ADDRESS]);
+
+void duplicate_handle(struct exchange *exchange, const struct service *service);
+void duplicate_check_handle(struct exchange *exchange, const struct service *service);
+
+#endif

@@ -1,0 +1,60 @@
+/* Reports a region that doubts its own state (api/serving/recovery.h). */
+#include "api/status/overview_judge.h"
+
+#include "replication/groups/doubt.h"
+
+static void report_recovering(struct judge *judge, const struct overview_node_checks *checks) {
+    const char *own = judge->region->region, *owing = checks->awaited_regions;
+    char peer[REGION_TEXT] = "";
+
+    REPORT(judge, PROBLEM_REGION_RECOVERING,
+           "The region may have lost a failover group, so it %s. It waits for an answer from %s.",
+           checks->not_ready[0] != '\0' ? "serves no clients" : "is not current", owing);
+    judge->draft.is_urgent = checks->not_ready[0] != '\0';
+    (void)region_list_take(&owing, peer);
+    judge_ask(judge, CURE_WILL_RETURN, owing[0] == '\0' ? peer : "",
+              "Will any of these regions come back?");
+    if (overview_find_probe(judge->region, peer) == NULL) {
+        ADVISE(judge, REMOVE_CAUSE,
+               "%s is not a peer of %s. Add it and the group's other members there with `redoubt "
+               "region add`.",
+               peer, own);
+    } else {
+        ADVISE(judge, CURE_OTHERS, "Start or reconnect them. The region then recovers by itself.");
+    }
+    OTHERWISE(judge);
+    RUN(judge, IN(own), "If they are lost for good, and the region's older state will do",
+        "region accept-state --accept-data-loss");
+}
+
+static void report_newcomer(struct judge *judge) {
+    const char *own = judge->region->region;
+
+    REPORT(judge, PROBLEM_REGION_NOT_MEMBER,
+           "The region has joined, but is not a member of the group that protects an account, so "
+           "it is not current.");
+    judge_ask(judge, CURE_IS_WANTED, own, SAYING("Should %s stay outside the group?", own));
+    RUN(judge, IN(own), "If it is meant to stay outside", "region accept-state");
+    OTHERWISE(judge);
+    ADVISE(judge, CURE_OTHERS, "Otherwise cure any problems first.");
+    for (size_t i = 0; i < judge->overview->n_regions; i++) {
+        const struct overview_region *member = &judge->overview->regions[i];
+
+        if (member->n_groups > 0 && !member->is_witness) {
+            RUN(judge, IN(member->region), "Then", "protect");
+            return;
+        }
+    }
+}
+
+void judge_doubts(struct judge *judge) {
+    for (size_t i = 0; i < judge->region->n_nodes; i++) {
+        const struct overview_node *node = &judge->region->nodes[i];
+
+        if (node->is_leader && node->checks.awaited_regions[0] != '\0') {
+            report_recovering(judge, &node->checks);
+        } else if (node->is_leader && node->checks.is_newcomer) {
+            report_newcomer(judge);
+        }
+    }
+}

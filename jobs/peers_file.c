@@ -1,0 +1,167 @@
+#include "jobs/peers_file.h"
+
+#include "api/service_event.h"
+#include "base/folder.h"
+#include "base/log.h"
+#include "crypto/key_file.h"
+#include "model/json_struct.h"
+#include "net/cloud_address.h"
+#include "state/commands/state.h"
+#include "storage/groups/groups.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { FILE_MAX = 2 * LIMIT_PEERS * LIMIT_PEER_ADDRESSES };
+
+struct saved_peer {
+    char name[LIMIT_REGION_NAME + 1], addresses[LIMIT_PEER_ADDRESSES + 1];
+    bool is_isolated, is_paused;
+};
+
+struct saved_peers {
+    char region[LIMIT_REGION_NAME + 1];
+    struct saved_peer *items; /* owned */
+    size_t n;
+};
+
+#define SELF struct saved_peer
+static const struct json_member peer_members[] = {
+    {"name", MEMBER_TEXT, NEEDED(name)},
+    {"addresses", MEMBER_TEXT, NEEDED(addresses)},
+    {"isolated", MEMBER_FLAG, AT(is_isolated)},
+    {"paused", MEMBER_FLAG, AT(is_paused)},
+};
+static const struct json_struct peer_json = JSON_STRUCT(peer_members);
+#undef SELF
+
+#define SELF struct saved_peers
+static const struct json_member file_members[] = {
+    {"region", MEMBER_TEXT, NEEDED(region)},
+    {"peers", MEMBER_ITEMS, AT(items), COUNT(n), .of = &peer_json, .max = LIMIT_PEERS},
+};
+static const struct json_struct file_json = JSON_STRUCT(file_members);
+#undef SELF
+
+/* The store has the last word on every region that it knows, also as a removed one. A level that
+ * cannot isolate a peer would trust it instead. */
+static bool is_missing(const struct service *service, const struct saved_peer *saved) {
+    AUTO(peer_release) Redoubt__Peer *stored = NULL;
+    struct view *view = view_new(service->engine);
+    unsigned level = 0;
+    const bool is_read = view != NULL && view_level(view, &level) == OK &&
+                         view_peer(view, saved->name, &stored) == OK;
+
+    view_free(view);
+    return is_read && stored == NULL && !peer_regions_can_call(service->regions, saved->name) &&
+           !cloud_address_is(saved->addresses) &&
+           (!saved->is_isolated || level >= LEVEL_OF_PEER_MARKS) &&
+           (!peer_addresses_are_of_witness(saved->addresses) || level >= LEVEL_OF_WITNESSES);
+}
+
+/* Returns false if the command's outcome is unknown. A refusal would only repeat itself. */
+static bool restore_peer(struct job *job, struct service *service, struct saved_peer *saved) {
+    const struct region_auditor auditor = service_event_auditor(service);
+    const struct region_event_detail details[] = {{"peer", saved->name},
+                                                  {"addresses", saved->addresses}};
+    Redoubt__PeerSet command = REDOUBT__PEER_SET__INIT;
+    Redoubt__Peer peer = REDOUBT__PEER__INIT;
+
+    peer.name = saved->name;
+    peer.addresses = saved->addresses;
+    peer.has_isolated = peer.isolated = saved->is_isolated;
+    peer.has_paused = peer.paused = saved->is_paused;
+    command.peer = &peer;
+    FIELD_SET(&command, now_ms, world_wall_ms(service->world));
+    struct proposal *proposal = proposal_new(COMMAND_PEER_SET, &command.base);
+    const enum errc code = job_propose(job, proposal);
+    const bool is_decided = proposal != NULL && proposal->result != NULL;
+
+    proposal_free(proposal);
+    if (code == OK) {
+        LOG_WARN("peers.restored", F_STR("region", saved->name),
+                 F_STR("addresses", saved->addresses));
+        region_auditor_write(&auditor, &(struct region_event){.name = "PeerRestored",
+                                                              .time_ms = command.now_ms,
+                                                              .details = details,
+                                                              .n_details = ARRAY_LEN(details)});
+    }
+    return is_decided;
+}
+
+bool peers_file_restore(struct peers_file *file, struct job *job, struct service *service) {
+    struct saved_peers saved = {.n = 0};
+    struct secret text = {.data = NULL};
+    char path[PATH_MAX];
+    struct err err;
+
+    if (file->is_restored) {
+        return true;
+    }
+    enum errc code = folder_path(path, service->data, "peers", NULL, &err);
+
+    if (code == OK && access(path, F_OK) == 0) {
+        code = key_file_read(path, KEY_FILE_PUBLIC, FILE_MAX, &text, &err);
+        code = code == OK ? json_struct_read(&file_json, text.data, text.len, &saved, &err) : code;
+        secret_fini(&text);
+    }
+    if (code != OK) {
+        LOG_WARN("region.doubt_file", F_STR("file", "peers"), F_STR("error", err.message));
+    }
+    file->is_restored = true;
+    for (size_t i = 0; code == OK && file->is_restored && i < saved.n; i++) {
+        struct saved_peer *peer = &saved.items[i];
+
+        if (strcmp(saved.region, service->region) == 0 && is_missing(service, peer) &&
+            peer_addresses_check(peer->name, peer->addresses, &err) == OK) {
+            file->is_restored = restore_peer(job, service, peer);
+        }
+    }
+    free(saved.items);
+    return file->is_restored;
+}
+
+static void list_peer(void *arg, const struct peer_region *region) {
+    struct saved_peers *saved = arg;
+
+    if (region->added != NULL && !region->is_removed && !cloud_address_is(region->added) &&
+        saved->n < LIMIT_PEERS) {
+        struct saved_peer *peer = &saved->items[saved->n++];
+
+        memcpy(peer->name, region->name, sizeof(peer->name));
+        (void)snprintf(peer->addresses, sizeof(peer->addresses), "%s", region->added);
+        peer->is_isolated = region->is_isolated;
+        peer->is_paused = region->is_paused;
+    }
+}
+
+enum errc peers_file_save(struct peers_file *file, const struct service *service, struct err *err) {
+    const unsigned version = peer_regions_version(service->regions);
+    AUTO(buf_fini) struct buf text;
+    char path[PATH_MAX];
+
+    buf_init(&text, FILE_MAX);
+    if (file->version == version) {
+        return OK;
+    }
+    struct saved_peers saved = {.items = calloc(LIMIT_PEERS, sizeof(*saved.items))};
+
+    if (saved.items == NULL) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    (void)snprintf(saved.region, sizeof(saved.region), "%s", service->region);
+    peer_regions_each(service->regions, list_peer, &saved);
+    json_struct_write(&text, &file_json, &saved);
+    buf_append_u8(&text, '\n');
+    free(saved.items);
+    enum errc code = text.failed ? err_default(err, ERR_NO_MEMORY)
+                                 : folder_path(path, service->data, "peers", NULL, err);
+
+    if (code == OK && (saved.n > 0 || access(path, F_OK) == 0)) {
+        code = key_file_replace(path, KEY_FILE_PRIVATE, text.data, text.len, err);
+    }
+    file->version = code == OK ? version : 0;
+    return code;
+}

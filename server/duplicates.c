@@ -1,0 +1,208 @@
+#include "server/duplicates.h"
+
+#include "api/peer/duplicate_endpoint.h"
+#include "base/folder.h"
+#include "base/log.h"
+#include "base/node_id.h"
+#include "crypto/key_file.h"
+#include "net/resolver.h"
+#include "server/config/members_file.h"
+#include "server/config/node_identity.h"
+#include "server/subsystems.h"
+#include "storage/engine/key.h"
+#include "storage/lives.h"
+
+#include <ifaddrs.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    UNSURE_MS = 1000,    /* the interval of the queries until the peer has reached this process */
+    SURE_MS = 10 * 1000, /* and afterwards */
+};
+
+/* --- the machine --- */
+
+/* The sum does not depend on the order of the interfaces. */
+static uint64_t machine_digest(const struct config *config) {
+    uint64_t digest = key_hash(1, config->peer_listen, strlen(config->peer_listen));
+    struct ifaddrs *interfaces = NULL;
+
+    if (getifaddrs(&interfaces) != 0) {
+        return digest;
+    }
+    for (const struct ifaddrs *at = interfaces; at != NULL; at = at->ifa_next) {
+        union resolved_address address;
+
+        if (at->ifa_addr != NULL && at->ifa_addr->sa_family == AF_INET) {
+            memcpy(&address, at->ifa_addr, sizeof(address.v4));
+            digest += key_hash(1, &address.v4.sin_addr, sizeof(address.v4.sin_addr));
+        } else if (at->ifa_addr != NULL && at->ifa_addr->sa_family == AF_INET6) {
+            memcpy(&address, at->ifa_addr, sizeof(address.v6));
+            digest += key_hash(1, &address.v6.sin6_addr, sizeof(address.v6.sin6_addr));
+        }
+    }
+    freeifaddrs(interfaces);
+    return digest;
+}
+
+enum machine { MACHINE_UNKNOWN, MACHINE_SAME, MACHINE_OTHER };
+
+/* <data>/machine has the digest of the machine on which a peer has last reached this node. It only
+ * spares an ordinary restart the query, so errors do not matter. */
+static enum machine compare_machine(const struct config *config, bool may_replace) {
+    char path[PATH_MAX], present[NODE_ID_TEXT + 1];
+    struct secret saved = {.data = NULL};
+    enum machine machine = MACHINE_UNKNOWN;
+    struct err err;
+
+    if (folder_path(path, config->data, "machine", NULL, &err) != OK) {
+        return machine;
+    }
+    (void)node_id_text(machine_digest(config), present);
+    if (key_file_read(path, KEY_FILE_PUBLIC, sizeof(present), &saved, &err) == OK) {
+        machine = strcmp((const char *)saved.data, present) == 0 ? MACHINE_SAME : MACHINE_OTHER;
+        secret_fini(&saved);
+    }
+    if (machine != MACHINE_SAME && may_replace &&
+        key_file_replace(path, KEY_FILE_PRIVATE, present, strlen(present), &err) != OK) {
+        LOG_DEBUG("server.machine_file", F_STR("error", err.message));
+    }
+    return machine;
+}
+
+/* --- the query --- */
+
+struct survey {
+    char peers[LIMIT_PEERS][LIMIT_REGION_NAME + 1];
+    size_t n;
+};
+
+/* A witness and an isolated peer are not asked, because a false answer would stop this node. */
+static void add_peer(void *arg, const struct peer_region *region) {
+    struct survey *survey = arg;
+
+    if (peer_region_is_peer(region) && !peer_region_is_cloud(region) && !region->is_isolated) {
+        memcpy(survey->peers[survey->n++], region->name, sizeof(region->name));
+    }
+}
+
+/* Returns the findings of all peers together. */
+static struct duplicate_answer ask_peers(struct peer_client *client, struct duplicate_query query) {
+    struct duplicate_answer all = {.is_copy = false}, one;
+    struct peer_call *calls[LIMIT_PEERS];
+    struct survey survey = {.n = 0};
+    struct err err;
+
+    peer_regions_each(peer_client_regions(client), add_peer, &survey);
+    for (size_t i = 0; i < survey.n; i++) {
+        calls[i] = peer_call_to(survey.peers[i], DUPLICATE_PATH, "application/json");
+        if (calls[i] != NULL) {
+            json_struct_write(&calls[i]->body, &duplicate_query_json, &query);
+            calls[i]->timeout_ms = LIMIT_PEER_CONNECT_MS;
+            calls[i]->is_probe = true;
+        }
+    }
+    peer_client_call_all(client, calls, survey.n);
+    for (size_t i = 0; i < survey.n; i++) {
+        if (peer_call_has_succeeded(calls[i]) &&
+            json_struct_read(&duplicate_answer_json, calls[i]->response.data,
+                             calls[i]->response.len, &one, &err) == OK) {
+            all.is_original |= one.is_original;
+            all.is_copy |= one.is_copy;
+            all.is_overtaken |= one.is_original && one.is_overtaken;
+        }
+        peer_call_free(calls[i]);
+    }
+    return all;
+}
+
+/* A copy sends a second query, so that the peers and the original can name it. */
+static struct duplicate_answer check_node(struct peer_client *client, uint64_t node,
+                                          uint64_t life) {
+    struct duplicate_query query = {.node = node, .process = duplicate_process_id(), .life = life};
+    const struct duplicate_answer answer = ask_peers(client, query);
+
+    if (answer.is_copy) {
+        query.is_stopping = true;
+        (void)ask_peers(client, query);
+    }
+    return answer;
+}
+
+/* --- before the start --- */
+
+/* The service's own client would also start the shipper, which announces the new life. An
+ * orchestrator changes the addresses at every start, and runs each node only once. */
+enum errc duplicates_check_start(struct parts *parts, struct err *err) {
+    const struct config *config = parts->config;
+    struct peer_client_options options = {.tls = certificates_peer_files(config),
+                                          .peers = config->peers,
+                                          .n_peers = config->n_peers,
+                                          .own_region = config->region};
+    struct peer_client *client = NULL;
+    struct members_file members;
+    struct err ignored; /* the following subsystems meet the same errors, and report them */
+
+    if (config->join_by_certificate || parts->service.test != NULL ||
+        members_file_read(config->data, &members, &ignored) != OK || members.n > 1 ||
+        compare_machine(config, false) != MACHINE_OTHER) {
+        return OK;
+    }
+    struct view *view = view_new(parts->service.engine);
+    const bool is_copy = view != NULL &&
+                         node_identity_load(config->data, &options.own_node, &ignored) == OK &&
+                         peer_client_new(&options, &client, &ignored) == OK &&
+                         peer_regions_read(peer_client_regions(client), view) == OK &&
+                         peer_client_start(client, &ignored) == OK &&
+                         check_node(client, options.own_node, 0).is_copy;
+
+    view_free(view);
+    peer_client_stop(client);
+    parts->is_copy = is_copy;
+    return is_copy ? err_set(err, ERR_RESOURCE_EXISTS, DUPLICATE_REFUSAL) : OK;
+}
+
+/* --- while the node runs --- */
+
+static uint64_t present_life(struct engine *engine) {
+    struct view *view = view_new(engine);
+    Redoubt__Lives *lives = NULL;
+    const uint64_t life = view != NULL && view_lives(view, &lives) == OK ? lives_present(lives) : 0;
+
+    redoubt__lives__free_unpacked(lives, NULL);
+    view_free(view);
+    return life;
+}
+
+void duplicates_job(struct job *job, void *arg) {
+    const struct job_host *host = job_host(job);
+    struct duplicate_answer answer = {.is_copy = false};
+    struct parts *parts = arg;
+    struct node_status status;
+
+    while (!answer.is_copy && !answer.is_overtaken) {
+        if (!job_sleep(job, answer.is_original ? SURE_MS : UNSURE_MS)) {
+            return;
+        }
+        const bool was_original = answer.is_original;
+
+        node_status(host->node, &status);
+        if (status.n_members == 1) {
+            answer = check_node(host->peers, status.id, present_life(host->engine));
+        }
+        if (answer.is_original && !answer.is_copy && !was_original) {
+            (void)compare_machine(parts->config, true);
+        }
+    }
+    if (!answer.is_copy) {
+        LOG_WARN("node.overtaken",
+                 F_STR("detail", "a peer has heard from a clone of this node, and refuses its "
+                                 "changes. The server starts again to outrank the clone"));
+    }
+    parts->is_copy = answer.is_copy;
+    CHECK(kill(getpid(), SIGUSR2) == 0); /* the main thread stops all subsystems */
+    while (job_pause(job, SURE_MS)) {
+    }
+}
