@@ -167,6 +167,11 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
             other->is_paused = other->is_paused && !config_is_of_identities(config);
         }
     }
+    /* The group of the identities comes last, so its model has been evaluated. */
+    for (size_t i = 0; config_is_of_identities(config) && i < bulletin->n_opinions; i++) {
+        scene->leads_model |=
+            bulletin->opinions[i].id == config->model && bulletin->opinions[i].has_head;
+    }
     Redoubt__GroupOpinion *opinion = &bulletin->opinions[bulletin->n_opinions++];
     const bool is_due = group_health_evaluate(&watched->watch, scene, opinion);
 

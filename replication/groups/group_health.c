@@ -221,6 +221,13 @@ static bool is_voter(const struct group_scene *scene, const struct group_sightin
            group_has_voter(scene->group->config, other->region);
 }
 
+/* If one of two sites has the secrets and the other the identities, a cut between them would leave
+ * neither current. The identities then move to the secrets, although the witness reaches both. */
+static bool claims_identities(const struct group_watch *watch, const struct group_scene *scene) {
+    return scene->leads_model && scene->group->config->n_members == 2 &&
+           (watch->suspicion == SUSPICION_SILENT || watch->suspicion == SUSPICION_REFUSED);
+}
+
 /* A vote must answer a probe that was sent after the suspicion began. A paused link cannot carry
  * the member's promise. After a partition the links return one by one, so a member that has just
  * been silent does not count either. */
@@ -228,7 +235,8 @@ static bool supports(const struct group_watch *watch, const struct group_scene *
                      const struct group_sighting *other) {
     return is_voter(scene, other) && other->asked_ms >= watch->suspected_ms && !other->is_paused &&
            scene->now_ms - other->contact.steady_ms >= HEALTH_CUT_OFF_MS &&
-           (other->opinion->is_missing || watch->suspicion == SUSPICION_FENCED);
+           (other->opinion->is_missing || watch->suspicion == SUSPICION_FENCED ||
+            claims_identities(watch, scene));
 }
 
 static bool wins_pre_vote(const struct group_watch *watch, const struct group_scene *scene) {

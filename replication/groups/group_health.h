@@ -65,6 +65,7 @@ struct group_scene {
     int64_t wall_ms; /* the clock with which this region checks signatures */
     struct group_sighting others[LIMIT_GROUP_MEMBERS];
     size_t n_others;
+    bool leads_model; /* the group has the identities, and this region is its model's primary */
 };
 
 /* Returns NULL if `region` is this region, or no member. */

@@ -253,6 +253,18 @@ def test_a_rebuilt_site_that_reaches_only_the_witness_does_not_call_its_secrets_
         assert "first" in values(cluster, EAST) and cluster.metric(EAST, "redoubt_witness_rejected_messages_total") == 0
 
 
+def test_a_cut_between_the_primary_and_the_home_leaves_one_site_current():
+    with deployment() as cluster:
+        groups.command(cluster, EAST, "region", "move-home", WEST)
+        time.sleep(3)
+        cut(cluster, (EAST, WEST))
+        time.sleep(5)
+        assert is_current(cluster, EAST) and not is_current(cluster, WEST)
+        cluster.client(EAST, service="iam").create_user(UserName="during")
+        cluster.spoil({})
+        eventually(lambda: users(cluster, WEST) == {"during"})
+
+
 def assert_refuses_everything(cluster):
     calls = [lambda: cluster.client(EAST).get_secret_value(SecretId=NAME),
              lambda: cluster.client(EAST).create_secret(Name=NAME, SecretString="again"),
