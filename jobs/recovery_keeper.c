@@ -295,8 +295,11 @@ static void run_round(struct keeper *keeper) {
     if (!service->is_witness) {
         examine(keeper, is_ready);
     }
-    /* A sync must not delay the start. A node of test mode never loses its store. */
-    if (is_ready && service->test == NULL && !(service->doubts & REASON(UNCONFIRMED))) {
+    /* A sync must not delay an ordinary start. A node of test mode never loses its store. */
+    const bool may_wait = (service->doubts & REASON(UNCONFIRMED)) &&
+                          !(service->doubts & (REASON(NEWCOMER) | REASON(WENT_BACK)));
+
+    if (is_ready && service->test == NULL && !may_wait) {
         save_files(keeper);
     }
 }

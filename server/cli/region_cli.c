@@ -467,7 +467,7 @@ const struct command region_commands[] = {
      .description = "A region that may have lost a failover group waits for its peers, and a new "
                     "region waits to become a member. Run this on one of its nodes if the peers "
                     "are lost for good, or if the region is meant to stay outside the group.",
-     .args = ARGS(OPT_CONFIG,
+     .args = ARGS(OPT_NODE,
                   OPT_SWITCH("accept-data-loss",
                              "Accept that the region may serve older values and rights",
                              .member = "accept_data_loss"),

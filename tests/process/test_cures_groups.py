@@ -231,7 +231,7 @@ def test_a_rebuilt_region_starts_alone(start, will_return):
     rebuild(cluster, EAST)
     cluster.start(EAST, wait=False)
     time.sleep(10)
-    cure(cluster, "region_recovering", yes=will_return, leaves=[] if will_return else ["region_down"])
+    cure(cluster, "region_recovering", yes=will_return, **({"repair_link": lambda node: None} if will_return else {"leaves": ["region_down"]}))
     assert len(cluster.client(EAST).list_secrets()["SecretList"]) == will_return
 
 

@@ -190,7 +190,8 @@ def test_status_reports_what_a_home_has_changed_before_it_heard_of_its_group(dam
         else:
             cluster.kill(EAST)
             put_back()
-        create_user(cluster.start(EAST), EAST, "alone")
+        groups.command(cluster.start(EAST), EAST, "region", "accept-state", "--accept-data-loss")
+        create_user(cluster, EAST, "alone")
         cluster.start(WEST, EUROPE)
         expect_users(cluster, {"kept"})
         eventually(lambda: "identity_changes_lost" in findings(cluster, EAST), every=1, what="the finding")
