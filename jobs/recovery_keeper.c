@@ -296,9 +296,11 @@ static void run_round(struct keeper *keeper) {
         examine(keeper, is_ready);
     }
     /* A sync must not delay an ordinary start. A node of test mode never loses its store. */
-    const bool may_wait = (service->doubts & REASON(UNCONFIRMED)) &&
-                          !(service->doubts & (REASON(NEWCOMER) | REASON(WENT_BACK)));
+    const struct doubt *doubt = recovery_lock(service);
+    const bool may_wait =
+        (service->doubts & REASON(UNCONFIRMED)) && !doubt->is_new && !doubt->went_back;
 
+    recovery_unlock(service);
     if (is_ready && service->test == NULL && !may_wait) {
         save_files(keeper);
     }
