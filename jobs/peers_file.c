@@ -45,8 +45,9 @@ static const struct json_member file_members[] = {
 static const struct json_struct file_json = JSON_STRUCT(file_members);
 #undef SELF
 
-/* The store has the last word on every region that it knows, also as a removed one. A level that
- * cannot isolate a peer would trust it instead. */
+/* Returns true if the saved peer should be added again. Any record in the store overrides the file,
+ * even that of a removal. An isolated peer is skipped if the region's level cannot store the
+ * isolation, because the peer would become trusted. */
 static bool is_missing(const struct service *service, const struct saved_peer *saved) {
     AUTO(peer_release) Redoubt__Peer *stored = NULL;
     struct view *view = view_new(service->engine);

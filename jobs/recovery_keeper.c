@@ -295,7 +295,8 @@ static void run_round(struct keeper *keeper) {
     if (!service->is_witness) {
         examine(keeper, is_ready);
     }
-    /* A sync must not delay an ordinary start. A node of test mode never loses its store. */
+    /* An ordinary start writes the files only after its wait for the peers, because fsync would
+     * prolong that wait. A node of test mode never loses its store, and needs no files. */
     const struct doubt *doubt = recovery_lock(service);
     const bool may_wait =
         (service->doubts & REASON(UNCONFIRMED)) && !doubt->is_new && !doubt->went_back;

@@ -428,12 +428,12 @@ bool peer_regions_is_isolated(struct peer_regions *regions, const char *name) {
     return has_region(regions, name, is_isolated);
 }
 
-static bool is_trusted(const struct peer_region *region) {
+bool peer_region_is_trusted(const struct peer_region *region) {
     return peer_region_is_peer(region) && !peer_region_is_cloud(region) && !region->is_isolated;
 }
 
 bool peer_regions_trust(struct peer_regions *regions, const char *name) {
-    return has_region(regions, name, is_trusted);
+    return has_region(regions, name, peer_region_is_trusted);
 }
 
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name) {

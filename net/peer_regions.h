@@ -95,6 +95,7 @@ unsigned peer_regions_version(struct peer_regions *regions);
 size_t peer_regions_count(struct peer_regions *regions);
 /* Pure. */
 bool peer_region_is_peer(const struct peer_region *region);
+bool peer_region_is_trusted(const struct peer_region *region);
 bool peer_region_is_witness(const struct peer_region *region);
 bool peer_region_can_be_called(const struct peer_region *region);
 /* It is AWS's service (cloud_address.h), and no node of ours. Pure. */

@@ -241,7 +241,8 @@ static void record_response(const struct sender *sender, const struct buf *respo
     proposal_free(proposal);
 }
 
-/* The answer counts only after the standing, which may show that this region has lost data. */
+/* The response may reveal that this region has lost data. It is therefore stored before
+ * groups_named_cb runs, because that callback can allow the region to serve. */
 static void take_response(struct sender *sender, const struct buf *response) {
     const struct job_host *host = sender->host;
     char names[REGION_LIST] = "";

@@ -83,17 +83,16 @@ struct survey {
 static void add_peer(void *arg, const struct peer_region *region) {
     struct survey *survey = arg;
 
-    if (peer_region_is_peer(region) && !peer_region_is_cloud(region) && !region->is_isolated) {
+    if (peer_region_is_trusted(region)) {
         memcpy(survey->peers[survey->n++], region->name, sizeof(region->name));
     }
 }
 
 /* Returns the findings of all peers together. */
 static struct duplicate_answer ask_peers(struct peer_client *client, struct duplicate_query query) {
-    struct duplicate_answer all = {.is_copy = false}, one;
+    struct duplicate_answer all = {.is_copy = false};
     struct peer_call *calls[LIMIT_PEERS];
     struct survey survey = {.n = 0};
-    struct err err;
 
     peer_regions_each(peer_client_regions(client), add_peer, &survey);
     for (size_t i = 0; i < survey.n; i++) {
@@ -106,13 +105,11 @@ static struct duplicate_answer ask_peers(struct peer_client *client, struct dupl
     }
     peer_client_call_all(client, calls, survey.n);
     for (size_t i = 0; i < survey.n; i++) {
-        if (peer_call_has_succeeded(calls[i]) &&
-            json_struct_read(&duplicate_answer_json, calls[i]->response.data,
-                             calls[i]->response.len, &one, &err) == OK) {
-            all.is_original |= one.is_original;
-            all.is_copy |= one.is_copy;
-            all.is_overtaken |= one.is_original && one.is_overtaken;
-        }
+        const struct duplicate_answer one = duplicate_answer_of(calls[i]);
+
+        all.is_original |= one.is_original;
+        all.is_copy |= one.is_copy;
+        all.is_overtaken |= one.is_original && one.is_overtaken;
         peer_call_free(calls[i]);
     }
     return all;
@@ -133,8 +130,10 @@ static struct duplicate_answer check_node(struct peer_client *client, uint64_t n
 
 /* --- before the start --- */
 
-/* The service's own client would also start the shipper, which announces the new life. An
- * orchestrator changes the addresses at every start, and runs each node only once. */
+/* The check uses a temporary peer client. The service's client would start replication, and the
+ * peers would then take a clone for the region's newest incarnation. Nodes that join by certificate
+ * skip the check, because their orchestrator changes their addresses at every start, and runs each
+ * node only once. */
 enum errc duplicates_check_start(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
     struct peer_client_options options = {.tls = certificates_peer_files(config),

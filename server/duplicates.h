@@ -7,8 +7,7 @@
 
 #define DUPLICATE_REFUSAL                                                                          \
     "this machine is a clone: the other regions reach another running server with this node's "    \
-    "id. "                                                                                         \
-    "To move the node to this machine, stop that server first, and copy its data folder again"
+    "id. To move the node to this machine, stop that server first, and copy its data folder again"
 
 struct parts;
 

@@ -61,12 +61,13 @@ static enum errc check_certificates(struct parts *parts, const struct config *ne
 
 /* --- backups --- */
 
-/* The manager is needed even without [backup] target, because a request can name a target. */
-/* The backup of a region that has lost its data would become the newest one. */
+/* Backups pause while the region may lack data. Otherwise an incomplete backup would become the
+ * newest one, and the next restore would use it. */
 static bool are_backups_held(const void *service) {
     return serving_verdict(service, NULL, HOLDS_JOBS) != NULL;
 }
 
+/* The manager is needed even without [backup] target, because a request can name a target. */
 enum errc live_parts_new_backups(struct parts *parts, const struct config *config,
                                  struct backup_manager **ret, struct err *err) {
     const struct service *service = &parts->service;

@@ -43,6 +43,19 @@ uint64_t lives_present(const Redoubt__Lives *lives) {
     return lives == NULL || lives->n_items == 0 ? 0 : lives->items[lives->n_items - 1]->id;
 }
 
+bool lives_include(Redoubt__Life *const *lives, size_t n, uint64_t id) {
+    for (size_t i = 0; i < n; i++) {
+        if (lives[i]->id == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool lives_is_overtaken(const Redoubt__Contact *contact, uint64_t id) {
+    return contact->n_lives > 0 && lives_include(contact->lives, contact->n_lives - 1, id);
+}
+
 bool lives_have(Redoubt__Life *const *lives, size_t n, const Redoubt__Moment *moment) {
     for (size_t i = 0; i < n; i++) {
         if (lives[i]->id == moment->life) {

@@ -37,6 +37,9 @@ bool gaps_have(Redoubt__Gap *const *gaps, size_t n, uint64_t revision);
 /* Returns the id of the current incarnation, or 0 if `lives` is NULL. This function has no side
  * effects. */
 uint64_t lives_present(const Redoubt__Lives *lives);
+bool lives_include(Redoubt__Life *const *lives, size_t n, uint64_t id);
+/* Returns true if the incarnation `id` of the contact's region is known to have ended. */
+bool lives_is_overtaken(const Redoubt__Contact *contact, uint64_t id);
 /* Returns whether the log position `moment` is part of the history that `lives` describes, rather
  * than having been discarded by a rollback such as a restore. Returns true for every position in
  * the current incarnation, even one that has not been reached yet. This function has no side

@@ -1,4 +1,5 @@
-/* Ends a region's doubt about its state on an administrator's word (api/serving/recovery.h). */
+/* Implements `redoubt region accept-state`. The region stops waiting for its peers, and serves the
+ * data that it has (api/serving/recovery.h). */
 #include "api/admin/admin.h"
 #include "api/serving/recovery.h"
 
@@ -41,7 +42,8 @@ static enum errc accept_state(struct task *task) {
     return await_verdict(task);
 }
 
-/* A region in doubt may have outdated policies, so they cannot authorize this operation. */
+/* Only the administration socket offers this operation. A restored region may still have IAM
+ * policies that were withdrawn after its backup. */
 const struct op op_admin_accept_region_state = {
     ADMIN_OP(WRITE, "AcceptRegionState", "POST /v1/regions/accept-state", FOR_SOCKET),
     .summary =

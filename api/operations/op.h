@@ -132,7 +132,8 @@ struct op_context {
     /* The READ has failed only because something is on its way: a group's state, an entry of the
      * directory, or an identity provider's keys. The pipeline runs it again for a few seconds. */
     bool awaits_arrival;
-    /* The READ has failed, because this secret of a failover group lacks the version or stage. */
+    /* A READ sets this flag if a secret of a failover group lacks the requested version or stage in
+     * this region. The group's primary may have it already. */
     const Redoubt__Secret *lacks_version;
     /* A READ of several secrets sets this to the ids of those that the caller may read. */
     const char **read_ids;

@@ -24,8 +24,20 @@ static const struct json_member answer_members[] = {
     {"copy", MEMBER_BOOL, AT(is_copy)},
     {"overtaken", MEMBER_BOOL, AT(is_overtaken)},
 };
-const struct json_struct duplicate_answer_json = JSON_STRUCT(answer_members);
+static const struct json_struct duplicate_answer_json = JSON_STRUCT(answer_members);
 #undef SELF
+
+struct duplicate_answer duplicate_answer_of(const struct peer_call *call) {
+    struct duplicate_answer answer;
+    struct err err;
+
+    if (!peer_call_has_succeeded(call) ||
+        json_struct_read(&duplicate_answer_json, call->response.data, call->response.len, &answer,
+                         &err) != OK) {
+        return (struct duplicate_answer){.is_copy = false};
+    }
+    return answer;
+}
 
 /* This state outlasts a restart of the server within its process. */
 static struct {
@@ -85,8 +97,8 @@ static void send_answer(struct exchange *exchange, const struct duplicate_answer
 
 /* --- at the region's address --- */
 
-/* A query of another process may be a late one of this node's predecessor. Only its sender can
- * conclude that two processes run. */
+/* The receiver never stops itself, because the query may be a delayed one from before its own
+ * restart. Only the sender knows that both processes are running. */
 void duplicate_check_handle(struct exchange *exchange, const struct service *service) {
     struct duplicate_query query;
     struct node_status status;
@@ -123,13 +135,10 @@ struct relay {
 static bool is_overtaken(const struct relay *relay) {
     struct view *view = view_new(relay->waiter.service->engine);
     Redoubt__Contact *contact = NULL;
-    bool is_former = false;
+    const bool is_former = view != NULL && relay->query.life != 0 &&
+                           view_contact(view, relay->region, &contact) == OK && contact != NULL &&
+                           lives_is_overtaken(contact, relay->query.life);
 
-    if (view != NULL && view_contact(view, relay->region, &contact) == OK && contact != NULL) {
-        for (size_t i = 0; relay->query.life != 0 && i + 1 < contact->n_lives; i++) {
-            is_former = is_former || contact->lives[i]->id == relay->query.life;
-        }
-    }
     redoubt__contact__free_unpacked(contact, NULL);
     view_free(view);
     return is_former;
@@ -137,15 +146,8 @@ static bool is_overtaken(const struct relay *relay) {
 
 static void relay_resume(struct waiter *waiter) {
     const struct relay *relay = CONTAINER_OF(waiter, struct relay, waiter);
-    const struct buf *response = &relay->call->response;
-    struct duplicate_answer answer;
-    struct err err;
+    struct duplicate_answer answer = duplicate_answer_of(relay->call);
 
-    if (!peer_call_has_succeeded(relay->call) ||
-        json_struct_read(&duplicate_answer_json, response->data, response->len, &answer, &err) !=
-            OK) {
-        answer = (struct duplicate_answer){.is_copy = false};
-    }
     if (answer.is_copy && relay->query.is_stopping) {
         log_copy(relay->region, &relay->query);
     }

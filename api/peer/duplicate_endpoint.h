@@ -28,7 +28,11 @@ struct duplicate_answer {
     bool is_overtaken; /* the peer has heard of a later life, and so refuses the sender's batches */
 };
 
-extern const struct json_struct duplicate_query_json, duplicate_answer_json;
+extern const struct json_struct duplicate_query_json;
+
+struct peer_call;
+/* Parses a completed call's response. All members are false if the call is NULL or has failed. */
+struct duplicate_answer duplicate_answer_of(const struct peer_call *call);
 
 /* Returns a random number that identifies this process. Any thread may call these two functions. */
 uint64_t duplicate_process_id(void);

@@ -180,7 +180,7 @@ static const char *answering_region(const struct request *request) {
     return request->is_in_group && may_describe_route(request) ? request->service->region : NULL;
 }
 
-/* This function is apart, because a status is large and only errors need it. */
+/* A struct node_status is large, so it is copied only for requests that have failed. */
 static bool fails_health_check(const struct service *service) {
     struct node_status status;
 
@@ -196,8 +196,8 @@ static void send_response(const struct request *request, struct exchange *exchan
     response->is_behind =
         request->code == ERR_NOT_CURRENT || serving_verdict(service, NULL, LAGS) != NULL;
     response->behind_ms = response->is_behind ? currency_age_ms(service->currency) : 0;
-    /* An ordinary election causes unknown outcomes, and their retries wait for the leader anyway.
-     */
+    /* ERR_OUTCOME_UNKNOWN alone does not delay the retry. It is normal during a leader election,
+     * and the retried request waits in the node until there is a new leader. */
     response->delays_retry =
         is_retried && (response->is_behind ||
                        (request->code != ERR_OUTCOME_UNKNOWN && fails_health_check(service)));

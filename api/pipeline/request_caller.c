@@ -1,4 +1,5 @@
-/* The step AUTHENTICATE, which finds out who is calling, and for which region. */
+/* Implements the pipeline's step AUTHENTICATE. It verifies a request's signature, and determines
+ * the caller and the region for which the request was signed. */
 #include "api/access/authenticate.h"
 #include "api/access/used_keys.h"
 #include "api/pipeline/request_serving.h"
@@ -97,7 +98,7 @@ static enum errc check_region(struct request *request, const struct sigv4_claim 
     return code != OK && request_is_for_primary(request) ? ERR_NOT_PRIMARY : code;
 }
 
-/* A part of the identities, or an old state of them, could refuse or admit a caller wrongly.
+/* An incomplete or outdated copy of the identities could refuse or admit a caller wrongly.
  * Administrators are exempt, because they have to repair the region. */
 static bool lacks_identities(const struct request *request) {
     return request->task == NULL &&

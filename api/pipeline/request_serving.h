@@ -5,10 +5,11 @@
 #include "api/pipeline/request_state.h"
 #include "api/serving/verdict.h"
 
-/* Returns true for a moment after the start, while the verdict may only lack the first answers. */
+/* Returns true during the short time after a start in which the node waits for its peers' first
+ * answers. */
 bool request_meets_start(const struct request *request);
 
-/* Returns true if the request is one that HOLDS_SECRETS delays, and that effect holds. */
+/* Returns true if the verdict has the effect HOLDS_SECRETS, and it applies to this request. */
 bool request_waits_for_regions(const struct request *request);
 /* Pauses a request that the verdict holds, and then repeats `step`. Fails the request with a 503 if
  * it has waited too long, or if another member can answer it. */

@@ -38,7 +38,8 @@ bool currency_update(struct currency *currency, const struct currency_duties *du
 const _Atomic uint64_t *currency_deadline(const struct currency *currency);
 /* Returns the time since the node was last found current. */
 uint64_t currency_lapse_ms(const struct currency *currency);
-/* Returns the subset of CURRENCY_REASONS that holds. Only the verdict calls this function. */
+/* Returns the reasons why the region is not current, as a mask of CURRENCY_REASONS, or 0. Code
+ * outside verdict.c should call serving_verdict instead. */
 uint64_t currency_reasons(struct currency *currency);
 /* Returns how old the region's copies may be, or UINT64_MAX if that is not known. */
 uint64_t currency_age_ms(struct currency *currency);

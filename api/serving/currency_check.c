@@ -209,8 +209,8 @@ static void log_changes(struct currency_checker *checker, uint64_t now_ms) {
 void currency_checker_turn(struct currency_checker *checker) {
     const struct service *service = checker->service;
     const uint64_t now_ms = world_mono_ms(service->world);
-    /* The doubt is read before the store, so that the duties include every group that has ended it.
-     */
+    /* The doubt must be read before the store. If the return of a group has just ended the doubt,
+     * the store then shows that group too. */
     struct currency_duties duties = {.is_in_doubt = atomic_load(&service->doubts) &
                                                     serving_reasons_with(LAGS)};
     struct region_verdict verdict = {.n_groups = 0};

@@ -13,7 +13,7 @@ struct currency_checker;
 struct currency_checker *currency_checker_new(struct service *service);
 /* The peer client must be closed before, so that no call is under way. Accepts NULL. */
 void currency_checker_free(struct currency_checker *checker);
-/* One thread calls this function several times a second. */
+/* Refreshes service->currency. Call it several times a second, always from the same thread. */
 void currency_checker_turn(struct currency_checker *checker);
 
 /* Serves CURRENCY_PATH with a RegionVerdict (replication/group_probe.proto). */

@@ -7,16 +7,15 @@
 
 struct recovery *recovery_new(const struct service *service) {
     struct recovery *recovery = calloc(1, sizeof(*recovery));
-    struct view *view = view_new(service->engine);
     uint64_t applied = 0;
+    struct err ignored;
 
     if (recovery != NULL) {
         CHECK(pthread_mutex_init(&recovery->lock, NULL) == 0);
         doubt_load(service->data, service->region, &recovery->doubt);
         recovery->doubt.is_new |=
-            view != NULL && view_applied(view, &applied) == OK && applied == 0;
+            engine_applied(service->engine, &applied, &ignored) == OK && applied == 0;
     }
-    view_free(view);
     return recovery;
 }
 

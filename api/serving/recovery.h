@@ -26,8 +26,8 @@ void recovery_free(struct recovery *recovery);
 struct doubt *recovery_lock(const struct service *service);
 void recovery_unlock(const struct service *service);
 
-/* These two functions pass the news to the doubt, and wake the job. `service` is a struct service.
- */
+/* These two functions record a peer's message in the doubt, and wake the job RECOVERY. `service` is
+ * a struct service. */
 void recovery_note_answer(const void *service, const char *peer, const char *protected_names);
 void recovery_note_claim(const struct service *service, const char *claimant);
 

@@ -21,7 +21,8 @@ static const char *sentence_of(const struct obstacle *obstacle) {
     return obstacle != NULL ? obstacle->sentence : NULL;
 }
 
-/* Raft decides whether the node is ready. These reasons only explain why it is not. */
+/* Returns 0 if the Raft layer reports the node as ready. Otherwise returns every cause that
+ * applies, and always LEADER_SILENT as the fallback. */
 static uint64_t raft_reasons(const struct node_status *status, bool is_refused) {
     if (status->ready) {
         return 0;

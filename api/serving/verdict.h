@@ -33,7 +33,7 @@ enum serving_reason {
     SERVING_REASONS
 };
 
-/* A set of reasons has one bit for each. */
+/* A reason is a row of serving.def. A set of reasons is a bit mask with one bit for each row. */
 #define REASON_IF(symbol, condition) ((uint64_t)(bool)(condition) << REASON_##symbol)
 #define REASON(symbol)               REASON_IF(symbol, true)
 
@@ -45,7 +45,8 @@ struct obstacle {
     const char *state, *sentence;
 };
 
-/* Returns the set of the reasons that have any of these effects. The compiler folds the call. */
+/* Returns a bit mask of the rows of serving.def that have any of these effects. The function is
+ * inline, so that a constant argument gives a constant mask. */
 static inline __attribute__((always_inline)) uint64_t serving_reasons_with(unsigned wanted) {
 #define X(symbol, state, effects, sentence) REASON_IF(symbol, (unsigned)(effects)&wanted) |
     return

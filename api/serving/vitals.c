@@ -187,8 +187,9 @@ static bool misses_leader(struct vitals_checker *checker, const struct node_stat
     return false;
 }
 
-/* A node answers 403 to a caller that is not a member. One refusal may come from a node that has
- * missed this node's joining, and one acceptance from another removed node. */
+/* Returns true if at least half of the answers are 403, which a node sends to a non-member. One
+ * answer is not enough: its sender may have missed that this node joined, or may have been removed
+ * itself. */
 static bool is_refused(const struct vitals_checker *checker) {
     size_t n_answers = 0, n_refusals = 0;
 

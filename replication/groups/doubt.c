@@ -63,7 +63,8 @@ static enum errc read_peer(struct doubt_facts *facts, struct peer_regions *regio
     if (contact != NULL && contact->confirmed == life) {
         region_list_add(facts->confirmed, REGION_LIST, peer);
     }
-    /* A former level has only the pending comparison, which a loss in either region causes. */
+    /* Older region levels do not record a loss. The pending comparison serves as the sign there,
+     * although a loss in the peer causes it too. */
     facts->went_back |=
         contact != NULL &&
         (level >= LEVEL_OF_LOSS_MARKS ? contact->has_went_back && contact->went_back == life
@@ -138,7 +139,8 @@ void doubt_note_claim(struct doubt *doubt, const char *claimant) {
 
 /* --- groups --- */
 
-/* A restored store can have the record of an earlier departure, which the version tells apart. */
+/* A restored store may say that the region has left a group that it later joined again. The version
+ * shows whether that record is outdated. */
 static bool is_lost(const struct remembered_group *group, const struct doubt_facts *facts) {
     AUTO(group_release) Redoubt__Group *left = NULL;
 

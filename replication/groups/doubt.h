@@ -44,7 +44,7 @@ struct doubt {
 /* The leader sends all members to its followers in this form. */
 extern const struct json_struct doubt_json;
 
-/* The present state of the region. */
+/* The inputs of the decision. doubt_facts_read takes them from the store and the peer table. */
 struct doubt_facts {
     const struct view *view;     /* borrowed */
     Redoubt__Groups *groups;     /* owned; may be NULL */
@@ -74,13 +74,13 @@ enum doubt_cause doubt_cause(const struct doubt *doubt, const struct doubt_facts
 void doubt_list_owing(const struct doubt *doubt, const struct doubt_facts *facts, char *out,
                       size_t size);
 
-/* Draws the conclusions from the facts. Their view must show every committed command, and must be
- * newer than the answers. */
+/* Updates `doubt` from the facts. facts->view must show every committed command, and must have been
+ * taken after the last call of doubt_note_answer. */
 void doubt_advance(struct doubt *doubt, const struct doubt_facts *facts);
 /* Call this after the store has the groups and the standing from the peer's response. */
 void doubt_note_answer(struct doubt *doubt, const char *peer, const char *protected_names);
 void doubt_note_claim(struct doubt *doubt, const char *claimant);
-/* Ends the doubt on an administrator's word. */
+/* Ends the doubt without the peers' answers, for `redoubt region accept-state`. */
 void doubt_dismiss(struct doubt *doubt);
 
 /* A missing file means no doubt. A file that cannot be read counts as a loss of data. */

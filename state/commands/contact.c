@@ -29,21 +29,6 @@ static bool standing_is_valid(const Redoubt__Standing *standing) {
     return standing->n_lives > 0 && standing->n_lives <= LIVES_MAX && standing->has_index;
 }
 
-static bool lives_include(Redoubt__Life *const *lives, size_t n, uint64_t id) {
-    for (size_t i = 0; i < n; i++) {
-        if (lives[i]->id == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns true if the message comes from an incarnation that is known to have ended. */
-static bool is_overtaken(const Redoubt__Contact *contact, const Redoubt__Standing *standing) {
-    return contact->n_lives > 0 && lives_include(contact->lives, contact->n_lives - 1,
-                                                 present_of(standing->lives, standing->n_lives));
-}
-
 /* Returns true if the sender's list of incarnations lacks the last one that this region heard from.
  * This means that the sender was restored from a backup. The message may then come from the
  * restored region, or it may be a delayed message from before the restore. */
@@ -174,7 +159,7 @@ bool contact_hear(struct txn *txn, const struct apply_context *context, const ch
         return true;
     }
     contact = state_contact(txn, region);
-    if (is_overtaken(contact, standing)) {
+    if (lives_is_overtaken(contact, present_of(standing->lives, standing->n_lives))) {
         return false;
     }
     if (standing->question != 0) {

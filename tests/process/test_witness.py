@@ -127,7 +127,8 @@ def test_the_largest_items_and_many_identities_pass_through_the_witness():
         groups.command(cluster, EAST, "apply", str(document))
         for place in (WEST, WITNESS):
             subprocess.run([BINARY, "key", "next", "--file", cluster.node_folder(place) / "root.key"], check=True, timeout=60)
-            eventually(lambda: groups.run(cluster, place, "key", "rotate-root").returncode == 0, every=0.2)  # a new region must record its key first
+            eventually(lambda: groups.command(cluster, place, "key", "status").get("in_force"), what="the region names its root key")
+            groups.command(cluster, place, "key", "rotate-root")
         cluster.kill(EAST)
         write(cluster, WEST)
         create_user(cluster, WEST, "last")

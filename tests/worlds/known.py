@@ -14,7 +14,7 @@ class Known:
 
     def explains(self, violation):
         def holds(word):
-            return (word.lstrip("!") in violation["circumstances"]) != word.startswith("!")
+            return (word.lstrip("!") in [*violation["circumstances"], "check-" + violation["check"]]) != word.startswith("!")
         return violation["check"] in self.checks.split() and all(any(map(holds, words.split("|"))) for words in self.circumstances.split())
 
 
@@ -47,7 +47,7 @@ KNOWN = [
     Known("advice-for-a-lost-site", "`invite` advises a command on a site that is lost.", "advice", "step-invite", (573, 3)),
     Known("removed-site-serves", "A site that was replaced and boots again passes /readyz?current. If it has heard of its removal, it also "
           "acknowledges new secrets that the group never gets.",
-          "serves secret-kept identity-kept token event status cure sdk", "lost-site-back", (1000669, 29)),
+          "serves secret-kept identity-kept token event status cure sdk", "lost-site-back at-former-site|!check-sdk", (1000669, 29)),
     Known("old-witness-votes", "A witness that was replaced and boots again is still accepted, and keeps its successor from counting.",
           "cure witness writes identity-writes key-calls", "old-witness-back", (1000797, 1001789)),
     Known("outside-replica-fails", "A restored primary gets its writes back from its group, but a replica outside the group that has those writes "

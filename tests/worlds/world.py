@@ -71,7 +71,6 @@ class World:
         present = {"restarted": nemesis.restarted, "impaired": nemesis.active,
                    "signing-region-removed": signing_region not in self.deployment.members,
                    "signing-region-away": signing_region not in map(self.deployment.region_of, nemesis.serving_nodes()),
-                   "new-site-waits": any(region not in self.deployment.voters for region in self.joined_at.keys() - self.lost),
                    "home-moved": any("directory.move" in line for _, line in self.deployment.logs())}
         return {*self.circumstances, *(f"during-{fault.kind}" for fault in nemesis.active), *(word for word, is_true in present.items() if is_true)}
 
@@ -112,8 +111,6 @@ class World:
         if region == self.plan.witness:
             return  # no known fault may explain what follows from this
         self.circumstances.add(how)
-        if region == self.plan.members[0] and how == "rebuild":
-            self.circumstances.add("first-site-emptied")
         if any(moment < joined for other, joined in self.joined_at.items() if other != region):
             self.circumstances.add("before-new-site")
         if moment <= self.before_group:
