@@ -226,7 +226,8 @@ static bool is_failure_explained(const struct judge *judge, const struct overvie
     return node->checks.is_stuck || node->checks.is_damaged || node->checks.has_wrong_clock ||
            node->is_sealed || node->is_outdated || node->has_twin || node->is_disk_full ||
            (node->checks.unrecorded > 0 && node->checks.failing_sinks[0] != '\0') ||
-           node->checks.awaited_regions[0] != '\0' || judge->region->leader == 0;
+           (node->checks.awaited_regions[0] != '\0' && judge_is_recovering(judge->region)) ||
+           judge->region->leader == 0;
 }
 
 static void judge_node_checks(struct judge *judge, const struct overview_node *node) {

@@ -74,6 +74,8 @@ void judge_advise_lag(struct judge *judge, const char *peer);
 /* Returns NULL if the overview does not have the region. */
 const struct overview_region *judge_find_region(const struct overview *overview, const char *name);
 bool judge_has_sealed_leader(const struct overview_region *region);
+/* Returns true if judge_doubts reports the region as recovering. Only its leader decides that. */
+bool judge_is_recovering(const struct overview_region *region);
 /* Returns true if the region is down, has no leader, or has a sealed leader. Accepts NULL. */
 bool judge_is_out_of_service(const struct overview_region *region);
 /* Call this after reporting that the region is out of service. Appends the consequences for its

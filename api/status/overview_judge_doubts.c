@@ -47,11 +47,24 @@ static void report_newcomer(struct judge *judge) {
     }
 }
 
+static bool is_recovering_leader(const struct overview_node *node) {
+    return node->is_leader && node->checks.awaited_regions[0] != '\0';
+}
+
+bool judge_is_recovering(const struct overview_region *region) {
+    for (size_t i = 0; i < region->n_nodes; i++) {
+        if (is_recovering_leader(&region->nodes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void judge_doubts(struct judge *judge) {
     for (size_t i = 0; i < judge->region->n_nodes; i++) {
         const struct overview_node *node = &judge->region->nodes[i];
 
-        if (node->is_leader && node->checks.awaited_regions[0] != '\0') {
+        if (is_recovering_leader(node)) {
             report_recovering(judge, &node->checks);
         } else if (node->is_leader && node->checks.is_newcomer) {
             report_newcomer(judge);

@@ -249,6 +249,16 @@ static void assert_says(const char *text) {
     }
 }
 
+static void add_recovering_follower(void) {
+    struct overview_node *follower = &region.nodes[region.n_nodes++];
+
+    *follower = region.nodes[0];
+    follower->id = 2;
+    follower->is_leader = follower->is_voter = false;
+    SAY(follower->checks.not_ready, "lost");
+    SAY(follower->checks.awaited_regions, "eu-west-1");
+}
+
 static void test_failures_of_nodes(void **state) {
     struct overview_node_checks *const checks = &region.nodes[0].checks;
 
@@ -256,6 +266,8 @@ static void test_failures_of_nodes(void **state) {
     FINDS("node_not_ready", SAY(checks->not_ready, "it fetches a snapshot"));
     FINDS("region_recovering", SAY(checks->not_ready, "lost"),
           SAY(checks->awaited_regions, "eu-west-1"));
+    FINDS("node_not_ready", add_recovering_follower());
+    FINDS("region_recovering", add_recovering_follower(), *checks = region.nodes[1].checks);
     FINDS("(region_not_member)", checks->is_newcomer = true);
     FINDS("(node_cloned)", SAY(checks->copy_address, "192.0.2.1"));
     FINDS("node_sealed", SAY(checks->not_ready, "sealed"); region.nodes[0].is_sealed = true);
