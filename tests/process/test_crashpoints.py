@@ -559,12 +559,12 @@ def outlives_its_proof(cluster):
 
 
 def outlives_its_folder_worker(cluster, client):
-    """The child process that writes to the target dies and leaves half of an object. Its second write is the fatal one, because the server writes a
-    small file of its own."""
+    """The child process that writes to the target dies and leaves half of an object. Its fifth write is the fatal one, because the server writes up to
+    four small files of its own."""
     def has_died():
         return "ended unexpectedly" in cluster.log_path(REGION).read_text()
 
-    cluster.start(REGION, env=armed("KEY_FILE_WRITTEN:2"))
+    cluster.start(REGION, env=armed("KEY_FILE_WRITTEN:5"))
     client.write_until(has_died)
     assert has_died()
     cluster.stop(REGION)

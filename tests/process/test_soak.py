@@ -258,7 +258,9 @@ def assert_doctored_histories_are_rejected(history, folder):
         return [o for o in operations if o.kind == "put" and o.outcome == OK]
     operations = max(history.by_secret().values(), key=lambda operations: len(puts(operations)))
     last_read, last_list = (max((o for o in operations if o.kind == kind), key=lambda o: o.start) for kind in ("read", "list"))
-    old = next(o for o in puts(operations) if o.version != last_read.version)
+    # Porcupine's model lets a repeated put or a move of a label explain a version, so the falsified put must be the version's only write.
+    writes = collections.Counter(o.version for o in operations if o.kind in ("put", "move"))
+    old = next(o for o in puts(operations) if o.version != last_read.version and writes[o.version] == 1)
 
     def changed(target, **fields):
         doctored = copy.copy(target)
