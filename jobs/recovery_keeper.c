@@ -190,7 +190,7 @@ static uint64_t reasons_of(const struct doubt *doubt, const struct doubt_facts *
     for (size_t i = 0; facts->groups != NULL && i < facts->groups->n_items; i++) {
         const Redoubt__Group *group = facts->groups->items[i];
 
-        if (group->is_returning && !group->is_leaving) {
+        if (group->is_returning && !group->is_leaving && !doubt->is_accepted) {
             reasons |= config_is_of_identities(group->config) ? REASON(IDENTITIES_RETURNING)
                                                               : REASON(SECRETS_RETURNING);
         }

@@ -19,8 +19,10 @@ static enum errc await_verdict(struct task *task) {
 
 static enum errc accept_state(struct task *task) {
     const struct service *service = task->service;
-    const struct obstacle *obstacle = serving_find(
-        service, NULL, REASON(LOST_GROUP) | REASON(WENT_BACK) | REASON(NEWCOMER) | REASON(UNHEARD));
+    const struct obstacle *obstacle =
+        serving_find(service, NULL,
+                     REASON(LOST_GROUP) | REASON(IDENTITIES_RETURNING) | REASON(SECRETS_RETURNING) |
+                         REASON(WENT_BACK) | REASON(NEWCOMER) | REASON(UNHEARD));
     uint64_t *ticket = task_work_new(task, sizeof(*ticket), NULL);
 
     *(struct out *)task->out = (struct out){service->region, op_bool(obstacle != NULL)};
@@ -36,7 +38,10 @@ static enum errc accept_state(struct task *task) {
                        "of identities are lost. To accept that, add --accept-data-loss.",
                        service->region);
     }
-    doubt_dismiss(recovery_lock(service));
+    struct doubt *doubt = recovery_lock(service);
+
+    doubt_dismiss(doubt);
+    doubt->is_accepted = obstacle->reason != REASON_NEWCOMER;
     recovery_unlock(service);
     *ticket = scheduler_hurry(service->scheduler, JOB_RECOVERY);
     return await_verdict(task);

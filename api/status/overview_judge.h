@@ -118,6 +118,8 @@ bool judge_are_identities_writable(const struct overview *overview,
 void judge_advise_automatic_identities(struct judge *judge, const struct group_summary *identities);
 void judge_identities(struct judge *judge);
 void judge_doubts(struct judge *judge);
+/* Adds the steps for a stopped group of which no answering member has a complete copy. */
+void judge_advise_without_copy(struct judge *judge, const char *condition);
 void judge_backup(struct judge *judge);
 void judge_losses(struct judge *judge);
 /* `own` is the report of the node that is being evaluated. */

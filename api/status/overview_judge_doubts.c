@@ -3,6 +3,8 @@
 
 #include "replication/groups/doubt.h"
 
+#include <string.h>
+
 static void report_recovering(struct judge *judge, const struct overview_node_checks *checks) {
     const char *own = judge->region->region, *owing = checks->awaited_regions;
     char peer[REGION_TEXT] = "";
@@ -43,6 +45,21 @@ static void report_newcomer(struct judge *judge) {
         if (member->n_groups > 0 && !member->is_witness) {
             RUN(judge, IN(member->region), "Then", "protect");
             return;
+        }
+    }
+}
+
+void judge_advise_without_copy(struct judge *judge, const char *condition) {
+    const struct overview_region *region = judge->region;
+
+    EXPLAIN(judge, " %s has no complete copy, so it cannot take over.", region->region);
+    ADVISE(judge, DECIDE,
+           "%s, restore a member from its newest backup with `redoubt backup restore`.", condition);
+    for (size_t i = 0; i < region->n_nodes; i++) {
+        if (region->nodes[i].is_leader &&
+            strcmp(region->nodes[i].checks.state, "recovering") == 0) {
+            RUN(judge, IN(region->region), "To serve the region's older state meanwhile",
+                "region accept-state --accept-data-loss");
         }
     }
 }

@@ -19,9 +19,13 @@ const struct group_summary *judge_find_group(const struct overview_region *regio
     return NULL;
 }
 
-/* Within one epoch, the primary knows most, followed by the members that hear from it. */
+/* Within one epoch, the primary knows most, followed by the members that hear from it. A member
+ * without a complete copy comes last, because a cure must not choose it for a failover. */
 static int rank_of(const struct group_summary *report) {
-    return !group_summary_is(report, GROUP_IS_FOLLOWER) ? 2 : report->is_writable ? 1 : 0;
+    return !group_summary_is(report, GROUP_IS_FOLLOWER) ? 3
+           : report->is_writable                        ? 2
+           : report->is_joining                         ? 0
+                                                        : 1;
 }
 
 /* Epochs are ordered by their time first: the later of two failovers may have the lower number. */

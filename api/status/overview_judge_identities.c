@@ -59,7 +59,9 @@ static void judge_group(struct judge *judge, const struct group_summary *group) 
         }
         ADVISE_AT(judge, EVERYWHERE_BUT(own), START, "Start or reconnect the missing regions.");
         OTHERWISE(judge);
-        if (lacks_majority) {
+        if (group->is_joining) {
+            judge_advise_without_copy(judge, "If they are lost");
+        } else if (lacks_majority) {
             RUN(judge, IN(own), "If they are lost", "failover-group update %s --acks 1",
                 IDENTITY_GROUP);
         } else {

@@ -110,6 +110,10 @@ void judge_advise_failover(struct judge *judge, const struct group_summary *grou
     const char *own = judge->region->region;
 
     OTHERWISE(judge);
+    if (group->is_joining) {
+        judge_advise_without_copy(judge, condition);
+        return;
+    }
     if (!group_summary_needs_majority(group) || group->has_majority) {
         if (group->can_fail_over && group_summary_is(group, GROUP_IS_FOLLOWER)) {
             EXPLAIN(judge, " A majority of the members answers, and fails over by itself.");

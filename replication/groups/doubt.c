@@ -178,6 +178,15 @@ static bool remember_groups(struct doubt *doubt, const struct doubt_facts *facts
     return n_lost > 0;
 }
 
+static bool has_returning_group(const struct doubt_facts *facts) {
+    for (size_t i = 0; facts->groups != NULL && i < facts->groups->n_items; i++) {
+        if (facts->groups->items[i]->is_returning && !facts->groups->items[i]->is_leaving) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- conclusions --- */
 
 /* A peer knows only its own groups, so after a loss only a fellow member speaks for the others. A
@@ -218,6 +227,7 @@ void doubt_advance(struct doubt *doubt, const struct doubt_facts *facts) {
 
     doubt->went_back |= has_lost || (facts->went_back && !doubt->is_recovered);
     doubt->is_settled &= !doubt->went_back;
+    doubt->is_accepted &= !has_lost && has_returning_group(facts);
     if (doubt->n_groups > 0 || doubt->went_back ||
         (doubt->sponsor[0] == '\0' && !any_owes(doubt, facts, facts->peers))) {
         end_novelty(doubt);

@@ -29,6 +29,7 @@ struct doubt {
     bool went_back;             /* the region was restored, rebuilt or rolled back */
     char claimant[REGION_TEXT]; /* it counts this region as a member of an unknown group */
     bool is_new;                /* the store began empty, and has not been in a group */
+    bool is_accepted; /* the operator lets the region serve before its groups have returned */
     /* While `is_new` is set, the peers protect an account for clients that sign for these names. */
     char protected_names[REGION_LIST];
 

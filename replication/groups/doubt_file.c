@@ -21,13 +21,14 @@ static const struct json_struct group_json = JSON_STRUCT(group_members);
 #undef SELF
 
 #define SELF struct doubt
-enum { FILE_MEMBERS = 6 }; /* the file has only the first rows */
+enum { FILE_MEMBERS = 7 }; /* the file has only the first rows */
 static const struct json_member doubt_members[] = {
     {"region", MEMBER_TEXT, NEEDED(region)},
     {"groups", MEMBER_LIST, AT(groups), COUNT(n_groups), .of = &group_json},
     {"went_back", MEMBER_FLAG, AT(went_back)},
     {"claimant", MEMBER_TEXT, AT(claimant)},
     {"new", MEMBER_FLAG, AT(is_new)},
+    {"accepted", MEMBER_FLAG, AT(is_accepted)},
     {"protected_names", MEMBER_TEXT, AT(protected_names)},
     [FILE_MEMBERS] = {"answered", MEMBER_TEXT, AT(answered)},
     {"sponsor", MEMBER_TEXT, AT(sponsor)},
@@ -81,6 +82,7 @@ enum errc doubt_note_restore(const char *data, const char *region, struct err *e
     buf_init(&text, LIMIT_HTTP_BODY);
     doubt_load(data, region, &doubt);
     doubt.went_back = true;
+    doubt.is_accepted = false;
     doubt_write(&doubt, &text);
     return doubt_save(data, &text, err);
 }

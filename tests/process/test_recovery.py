@@ -1,5 +1,6 @@
 """Checks what a region serves while it may lack something (docs/reference/balancers.md), and what becomes of a clone of its only node."""
 import contextlib
+import json
 import re
 import shutil
 import subprocess
@@ -14,6 +15,7 @@ import wire
 from cluster import BINARY, REGIONS, Cluster, eventually
 from cure_tests import set_links, status
 from groups import EAST, EUROPE, WEST
+from runbook import join, new_token
 from test_group_automatic import NAME, log_lines, takeovers, write
 from test_group_home import OUTSIDE, create_group, deployment, rebuild, settle, take_snapshot
 from test_one_name import is_current, wait_current
@@ -141,6 +143,40 @@ def test_all_nodes_of_a_region_share_its_doubt_and_the_end_of_it():
         assert value(cluster, follower) == "first"
 
 
+def test_a_region_whose_members_are_lost_while_it_recovers_can_go_on():
+    def commands():
+        return " ".join(step.get("command", "") for problem in status(cluster, EUROPE)["problems"] for step in problem["cure"]["steps"])
+
+    with deployment(options=None, has_faults=False) as cluster:
+        cluster.client(EUROPE).create_secret(Name="own", SecretString="kept")
+        key = new_user(cluster, "ann")
+        time.sleep(1)
+        put_back = take_snapshot(cluster, EUROPE)
+        create_group(cluster)
+        time.sleep(1)
+        cluster.kill(EUROPE)
+        cluster.kill(EAST)
+        put_back()
+        restart(cluster, EUROPE)
+        assert "has not yet got them back" in cluster.why_not_ready(EUROPE)
+        assert f"failover --to {WEST}" in commands() and "accept-state" not in commands()
+        cluster.kill(WEST)
+        time.sleep(12)
+        assert "region accept-state --accept-data-loss" in commands() and "failover --to" not in commands()
+        assert groups.run(cluster, EUROPE, "region", "accept-state").returncode == 1
+        assert groups.command(cluster, EUROPE, "region", "accept-state", "--accept-data-loss")["changed"]
+        for _ in range(2):
+            assert cluster.health(EUROPE)[0] == 200 and not is_current(cluster, EUROPE) and "accept-state" not in commands()
+            assert cluster.client(EUROPE).get_secret_value(SecretId="own")["SecretString"] == "kept"
+            assert caller(cluster, EUROPE, key).endswith("user/ann")
+            restart(cluster, EUROPE)
+        restart(cluster, EAST, WEST)
+        wait_current(cluster)
+        assert value(cluster, EUROPE) == "first"
+        time.sleep(2)
+        assert not json.loads((cluster.node_data(EUROPE) / "doubt").read_text()).get("accepted"), "the consent must not cover a later loss"
+
+
 def test_a_primary_with_an_empty_store_never_calls_a_valid_key_unknown():
     with Cluster([EAST, WEST], witness=EUROPE) as cluster:
         groups.command(cluster.start(), EAST, "protect")
@@ -187,6 +223,10 @@ def test_a_removed_node_says_so():
         groups.command(cluster, cluster.leader(EAST), "node", "remove", node_id)
         restart(cluster, node)
         assert "was removed" in cluster.why_not_ready(node) and "was removed" in groups.run(cluster, node, "health").stderr
+        cluster.kill(node)
+        shutil.rmtree(cluster.node_data(node))  # the advice says so
+        join(cluster, node, cluster.leader(EAST), *new_token(cluster, cluster.leader(EAST)))
+        cluster.start(node)
 
 
 # ---- members that lag ----
@@ -286,6 +326,20 @@ def test_the_original_outranks_a_clone_that_has_run_in_its_absence(is_stopped_fi
         assert [value(cluster, region) for region in REGIONS] == [last] * 3
         write(cluster, EAST)
         settle(cluster, EAST)
+
+
+def test_another_region_stops_forwarding_to_a_node_that_stands_aside():
+    """A follower makes no other calls to that region, so only the forwarded requests can show it the refusal."""
+    with Cluster([EAST, WEST], nodes=3) as cluster:
+        cluster.start().wait_idle().client(EAST).create_secret(Name=NAME, SecretString="first")
+        node = cluster.nodes_of(EAST)[0]
+        with clone(cluster, node) as start:
+            start()
+            eventually(lambda: "using its node id" in (cluster.why_not_ready(node) or ""))
+            time.sleep(5)
+            for follower in cluster.followers(WEST):
+                cluster.client(EAST, via=follower, retries=1).put_secret_value(SecretId=NAME, SecretString=follower)
+                assert cluster.client(EAST, via=follower).get_secret_value(SecretId=NAME)["SecretString"] == follower
 
 
 def test_a_node_that_has_moved_is_no_clone():
