@@ -233,6 +233,14 @@ static enum errc check_role_is_confirmed(struct op_context *context, const char 
                    context->region);
 }
 
+/* Nodes check a session by their wall clocks. After a clock was set back, the region's time stays
+ * ahead for some seconds, and a session with that date would count as expired or last too long. */
+static int64_t issue_time_ms(const struct op_context *context) {
+    const int64_t wall_ms = world_wall_ms(context->world);
+
+    return context->now_ms > wall_ms + LIMIT_CLOCK_APART_MS ? wall_ms : context->now_ms;
+}
+
 enum errc sts_issue(struct op_context *context, Redoubt__Session *session, int64_t seconds,
                     struct sts_issued **ret) {
     struct sts_issued *issued = arena_alloc(context->arena, sizeof(*issued));
@@ -246,9 +254,9 @@ enum errc sts_issue(struct op_context *context, Redoubt__Session *session, int64
         return op_no_memory(context);
     }
     session->has_issued_ms = true;
-    session->issued_ms = context->now_ms;
+    session->issued_ms = issue_time_ms(context);
     session->has_expires_ms = true;
-    session->expires_ms = (context->now_ms / 1000 + seconds) * 1000; /* as the reply tells it */
+    session->expires_ms = (session->issued_ms / 1000 + seconds) * 1000; /* whole seconds */
     code = code == OK ? session_seal(context, session, &sealed) : code;
     if (code != OK) {
         return code;

@@ -26,10 +26,8 @@ KNOWN = [
     Known("wrong-clock-passes", "A region of one node that hears fewer than two other places passes its health checks while its clock makes it "
           "refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
-    Known("dates-stay-ahead", "For some seconds after its clock was set back, a node issues sessions with the wrong date. They count as expired.",
-          "identity-kept", "was-ahead expired", (1020194,)),
-    Known("clones-end-quorum", "After copies of two of its three nodes have run at once, a region has no leader until somebody recovers it.",
-          "writes identity-writes key-calls cure", "quorum-cloned", (1020208,)),
+    Known("clones-end-quorum", "If a second of its three nodes is cloned before the first has rebuilt itself, a region has no leader until "
+          "somebody recovers it.", "writes identity-writes key-calls cure secret-kept identity-kept", "quorum-cloned !wrong-state", (20452, 1020208)),
 
     # `protect` on an account that is in use
     Known("protect-changes-access", "`protect` lets callers read what they could not read, and locks others out.",
@@ -49,9 +47,9 @@ KNOWN = [
           "acknowledges new secrets that the group never gets.",
           "serves secret-kept identity-kept token event status cure sdk", "lost-site-back at-former-site|!check-sdk", (1000669, 29)),
     Known("old-witness-votes", "A witness that was replaced and boots again is still accepted, and keeps its successor from counting.",
-          "cure witness writes identity-writes key-calls", "old-witness-back", (1000797, 1001789)),
+          "cure witness writes identity-writes key-calls", "old-witness-back", (1000669,)),
     Known("outside-replica-fails", "A restored primary gets its writes back from its group, but a replica outside the group that has those writes "
-          "stays failed until somebody overwrites it.", "cure", "restore outside_replicas kind-replication_failed", (1000038,)),
+          "stays failed until somebody overwrites it.", "cure", "restore outside_replicas kind-replication_failed", (1011142, 1011174)),
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
           "secret-kept cure", "before-key keyed|kind-group_secrets_failed !wrong-state", (44, 64, 68)),
 ]
