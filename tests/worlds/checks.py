@@ -156,6 +156,12 @@ def check_lag(world):
             world.report_loss(fact, state, f"{node} shows {state!r} instead of {fact.states[floor]!r}, and claims to be current")
 
 
+def withholds_canary(world, node):
+    """A former primary must not serve a secret whose last write got no majority. It is not current then, and still answers for other names."""
+    return (not world.balancer.passes(node, "/readyz?current")
+            and world.client.but(via=node).call("GetSecretValue", timeout=1, SecretId=CANARY + "-missing").code == "ResourceNotFoundException")
+
+
 def check_serving(world, node):
     """Runs all the time. A node that goes on passing a health check must not go on failing an ordinary read."""
     balancer, began = world.balancer, time.monotonic()
@@ -164,6 +170,8 @@ def check_serving(world, node):
         if answer.is_ok or not balancer.passes(node, "/readyz"):
             break
         if time.monotonic() - began > READY_SECONDS:
+            if answer.is_unavailable and withholds_canary(world, node):
+                break
             region = world.deployment.region_of(node)
             present = {"passes-current": balancer.passes(node, "/readyz?current"), "unanswered": answer.is_unavailable,
                        "former-site": region in world.lost, "damaged-site": region in world.nemesis.damaged,

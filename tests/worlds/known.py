@@ -22,7 +22,7 @@ class Known:
 KNOWN = [
     # Whether a node may serve
     Known("later-peers-are-forgotten", "A site whose whole disk goes back to a snapshot refuses the sites that were invited after that state.",
-          "cure writes identity-writes key-calls serves secret-kept identity-kept", "installed snapshot before-new-site", (41,)),
+          "cure advice writes identity-writes key-calls serves secret-kept identity-kept", "installed snapshot before-new-site", (41,)),
     Known("wrong-clock-passes", "A region of one node that hears fewer than two other places passes its health checks while its clock makes it "
           "refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
