@@ -50,7 +50,7 @@ static uint64_t machine_digest(const struct config *config) {
 enum machine { MACHINE_UNKNOWN, MACHINE_SAME, MACHINE_OTHER };
 
 /* <data>/machine has the digest of the machine on which a peer has last reached this node. It only
- * spares an ordinary restart the query, so errors do not matter. */
+ * decides when and whom the node asks, so errors do not matter. */
 static enum machine compare_machine(const struct config *config, bool may_replace) {
     char path[PATH_MAX], present[NODE_ID_TEXT + 1];
     struct secret saved = {.data = NULL};
@@ -76,23 +76,30 @@ static enum machine compare_machine(const struct config *config, bool may_replac
 
 struct survey {
     char peers[LIMIT_PEERS][LIMIT_REGION_NAME + 1];
+    bool is_witness[LIMIT_PEERS];
     size_t n;
+    bool has_moved;
 };
 
-/* A witness and an isolated peer are not asked, because a false answer would stop this node. */
+/* A false answer would stop this node. An isolated peer is therefore never asked, and a witness
+ * only if the machine's addresses have changed. */
 static void add_peer(void *arg, const struct peer_region *region) {
     struct survey *survey = arg;
+    const bool is_witness = peer_region_is_witness(region);
 
-    if (peer_region_is_trusted(region)) {
+    if (peer_region_is_trusted(region) || (is_witness && survey->has_moved)) {
+        survey->is_witness[survey->n] = is_witness;
         memcpy(survey->peers[survey->n++], region->name, sizeof(region->name));
     }
 }
 
-/* Returns the findings of all peers together. */
-static struct duplicate_answer ask_peers(struct peer_client *client, struct duplicate_query query) {
+/* Returns the findings of all peers together. A site that reaches this node overrules a witness. */
+static struct duplicate_answer ask_peers(struct peer_client *client, struct duplicate_query query,
+                                         bool has_moved) {
     struct duplicate_answer all = {.is_copy = false};
     struct peer_call *calls[LIMIT_PEERS];
-    struct survey survey = {.n = 0};
+    struct survey survey = {.has_moved = has_moved};
+    bool is_copy_by_witness = false;
 
     peer_regions_each(peer_client_regions(client), add_peer, &survey);
     for (size_t i = 0; i < survey.n; i++) {
@@ -100,30 +107,35 @@ static struct duplicate_answer ask_peers(struct peer_client *client, struct dupl
         if (calls[i] != NULL) {
             json_struct_write(&calls[i]->body, &duplicate_query_json, &query);
             calls[i]->timeout_ms = LIMIT_PEER_CONNECT_MS;
-            calls[i]->is_probe = true;
+            calls[i]->is_probe = calls[i]->may_be_to_witness = true;
         }
     }
     peer_client_call_all(client, calls, survey.n);
     for (size_t i = 0; i < survey.n; i++) {
         const struct duplicate_answer one = duplicate_answer_of(calls[i]);
 
-        all.is_original |= one.is_original;
-        all.is_copy |= one.is_copy;
-        all.is_overtaken |= one.is_original && one.is_overtaken;
+        if (survey.is_witness[i]) {
+            is_copy_by_witness |= one.is_copy;
+        } else {
+            all.is_original |= one.is_original;
+            all.is_copy |= one.is_copy;
+            all.is_overtaken |= one.is_original && one.is_overtaken;
+        }
         peer_call_free(calls[i]);
     }
+    all.is_copy |= is_copy_by_witness && !all.is_original;
     return all;
 }
 
 /* A copy sends a second query, so that the peers and the original can name it. */
-static struct duplicate_answer check_node(struct peer_client *client, uint64_t node,
-                                          uint64_t life) {
+static struct duplicate_answer check_node(struct peer_client *client, uint64_t node, uint64_t life,
+                                          bool has_moved) {
     struct duplicate_query query = {.node = node, .process = duplicate_process_id(), .life = life};
-    const struct duplicate_answer answer = ask_peers(client, query);
+    const struct duplicate_answer answer = ask_peers(client, query, has_moved);
 
     if (answer.is_copy) {
         query.is_stopping = true;
-        (void)ask_peers(client, query);
+        (void)ask_peers(client, query, has_moved);
     }
     return answer;
 }
@@ -155,7 +167,7 @@ enum errc duplicates_check_start(struct parts *parts, struct err *err) {
                          peer_client_new(&options, &client, &ignored) == OK &&
                          peer_regions_read(peer_client_regions(client), view) == OK &&
                          peer_client_start(client, &ignored) == OK &&
-                         check_node(client, options.own_node, 0).is_copy;
+                         check_node(client, options.own_node, 0, true).is_copy;
 
     view_free(view);
     peer_client_stop(client);
@@ -179,6 +191,7 @@ void duplicates_job(struct job *job, void *arg) {
     const struct job_host *host = job_host(job);
     struct duplicate_answer answer = {.is_copy = false};
     struct parts *parts = arg;
+    bool has_moved = compare_machine(parts->config, false) == MACHINE_OTHER;
     struct node_status status;
 
     while (!answer.is_copy && !answer.is_overtaken) {
@@ -189,10 +202,11 @@ void duplicates_job(struct job *job, void *arg) {
 
         node_status(host->node, &status);
         if (status.n_members == 1) {
-            answer = check_node(host->peers, status.id, present_life(host->engine));
+            answer = check_node(host->peers, status.id, present_life(host->engine), has_moved);
         }
         if (answer.is_original && !answer.is_copy && !was_original) {
             (void)compare_machine(parts->config, true);
+            has_moved = false;
         }
     }
     if (!answer.is_copy) {

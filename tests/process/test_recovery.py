@@ -304,6 +304,17 @@ def test_a_clone_stops_before_the_group_notices_it(region):
         write(cluster, EUROPE)
 
 
+def test_the_witness_reveals_a_clone_while_the_other_site_is_down():
+    with Cluster([EAST, WEST], witness=EUROPE) as cluster:
+        groups.command(cluster.start(), EAST, "protect")
+        time.sleep(2)
+        cluster.kill(WEST)
+        with clone(cluster, EAST) as start:
+            expect_stop(start())
+        cluster.client(EAST).create_secret(Name=NAME, SecretString="first")
+        assert log_lines(cluster, "node.copy_stopped", EAST)
+
+
 @pytest.mark.parametrize("is_stopped_first", [False, True])
 def test_the_original_outranks_a_clone_that_has_run_in_its_absence(is_stopped_first):
     with deployment(has_faults=False) as cluster:

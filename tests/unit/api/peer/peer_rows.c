@@ -349,16 +349,17 @@ static bool is_among(const char *paths, const struct peer_path *row) {
 
 /* A witness's messages to /v1/replicate must belong to a failover group, and pass the checks of
  * replication/groups/witness_inbound.h. The other paths only show that a node is alive. */
-#define OF_A_VOTE " /v1/replicate /v1/groups/probe /v1/ping /v1/ping/retry /v1/vitals "
+#define OF_A_VOTE                                                                                  \
+    " /v1/duplicate /v1/duplicate/check /v1/replicate /v1/groups/probe /v1/ping /v1/ping/retry "   \
+    "/v1/vitals "
 
 static void test_the_certificate_of_a_witness(void **state) {
     for (size_t i = 0; i < peer_paths_len; i++) {
         const struct peer_path *row = &peer_paths[i];
 
         has_witness_certificate = true;
-        expect(
-            row, "eu-north-1", MEMBER,
-            is_among(OF_A_VOTE "/v1/certificates/renew /v1/settings/witness /v1/duplicate ", row));
+        expect(row, "eu-north-1", MEMBER,
+               is_among(OF_A_VOTE "/v1/certificates/renew /v1/settings/witness ", row));
         expect(row, "eu-west-1", MEMBER, is_among("", row));
         expect(row, "us-east-1", MEMBER, is_among("", row));
         has_witness_certificate = false;
@@ -372,7 +373,7 @@ static void test_the_paths_of_a_witness(void **state) {
     for (size_t i = 0; i < peer_paths_len; i++) {
         expect(&peer_paths[i], "eu-west-1", MEMBER,
                is_among(OF_A_VOTE "/v1/region /v1/promotions/witness /v1/overview/region "
-                                  "/v1/regions/introduce /v1/groups/state /v1/duplicate/check ",
+                                  "/v1/regions/introduce /v1/groups/state ",
                         &peer_paths[i]));
     }
     is_witness = false;
