@@ -18,7 +18,7 @@ enum { FILE_MAX = 2 * LIMIT_PEERS * LIMIT_PEER_ADDRESSES };
 
 struct saved_peer {
     char name[LIMIT_REGION_NAME + 1], addresses[LIMIT_PEER_ADDRESSES + 1];
-    bool is_isolated, is_paused;
+    bool is_isolated, is_paused, is_removed;
 };
 
 struct saved_peers {
@@ -29,10 +29,9 @@ struct saved_peers {
 
 #define SELF struct saved_peer
 static const struct json_member peer_members[] = {
-    {"name", MEMBER_TEXT, NEEDED(name)},
-    {"addresses", MEMBER_TEXT, NEEDED(addresses)},
-    {"isolated", MEMBER_FLAG, AT(is_isolated)},
-    {"paused", MEMBER_FLAG, AT(is_paused)},
+    {"name", MEMBER_TEXT, NEEDED(name)},        {"addresses", MEMBER_TEXT, NEEDED(addresses)},
+    {"isolated", MEMBER_FLAG, AT(is_isolated)}, {"paused", MEMBER_FLAG, AT(is_paused)},
+    {"removed", MEMBER_FLAG, AT(is_removed)},
 };
 static const struct json_struct peer_json = JSON_STRUCT(peer_members);
 #undef SELF
@@ -45,8 +44,8 @@ static const struct json_member file_members[] = {
 static const struct json_struct file_json = JSON_STRUCT(file_members);
 #undef SELF
 
-/* Returns true if the saved peer should be added again. Any record in the store overrides the file,
- * even that of a removal. An isolated peer is skipped if the region's level cannot store the
+/* Returns true if the saved peer should be added or removed again. An addition or a removal in the
+ * store overrides the file. An isolated peer is skipped if the region's level cannot store the
  * isolation, because the peer would become trusted. */
 static bool is_missing(const struct service *service, const struct saved_peer *saved) {
     AUTO(peer_release) Redoubt__Peer *stored = NULL;
@@ -56,36 +55,55 @@ static bool is_missing(const struct service *service, const struct saved_peer *s
                          view_peer(view, saved->name, &stored) == OK;
 
     view_free(view);
-    return is_read && stored == NULL && !peer_regions_can_call(service->regions, saved->name) &&
-           !cloud_address_is(saved->addresses) &&
+    if (!is_read || (stored != NULL && (stored->addresses != NULL || stored->removed))) {
+        return false;
+    }
+    const bool is_configured = peer_regions_can_call(service->regions, saved->name);
+
+    if (saved->is_removed) {
+        return is_configured;
+    }
+    return (!is_configured || saved->is_isolated) && !cloud_address_is(saved->addresses) &&
            (!saved->is_isolated || level >= LEVEL_OF_PEER_MARKS) &&
            (!peer_addresses_are_of_witness(saved->addresses) || level >= LEVEL_OF_WITNESSES);
+}
+
+static struct proposal *new_proposal(struct saved_peer *saved, int64_t now_ms) {
+    Redoubt__PeerRemove removal = REDOUBT__PEER_REMOVE__INIT;
+    Redoubt__PeerSet addition = REDOUBT__PEER_SET__INIT;
+    Redoubt__Peer peer = REDOUBT__PEER__INIT;
+
+    if (saved->is_removed) {
+        removal.name = saved->name;
+        FIELD_SET(&removal, now_ms, now_ms);
+        return proposal_new(COMMAND_PEER_REMOVE, &removal.base);
+    }
+    peer.name = saved->name;
+    peer.addresses = saved->addresses;
+    peer.has_isolated = peer.isolated = saved->is_isolated;
+    peer.has_paused = peer.paused = saved->is_paused;
+    addition.peer = &peer;
+    FIELD_SET(&addition, now_ms, now_ms);
+    return proposal_new(COMMAND_PEER_SET, &addition.base);
 }
 
 /* Returns false if the command's outcome is unknown. A refusal would only repeat itself. */
 static bool restore_peer(struct job *job, struct service *service, struct saved_peer *saved) {
     const struct region_auditor auditor = service_event_auditor(service);
-    const struct region_event_detail details[] = {{"peer", saved->name},
-                                                  {"addresses", saved->addresses}};
-    Redoubt__PeerSet command = REDOUBT__PEER_SET__INIT;
-    Redoubt__Peer peer = REDOUBT__PEER__INIT;
-
-    peer.name = saved->name;
-    peer.addresses = saved->addresses;
-    peer.has_isolated = peer.isolated = saved->is_isolated;
-    peer.has_paused = peer.paused = saved->is_paused;
-    command.peer = &peer;
-    FIELD_SET(&command, now_ms, world_wall_ms(service->world));
-    struct proposal *proposal = proposal_new(COMMAND_PEER_SET, &command.base);
+    const char *state = saved->is_removed ? "removed" : saved->is_isolated ? "isolated" : "added";
+    const struct region_event_detail details[] = {
+        {"peer", saved->name}, {"addresses", saved->addresses}, {"state", state}};
+    const int64_t now_ms = world_wall_ms(service->world);
+    struct proposal *proposal = new_proposal(saved, now_ms);
     const enum errc code = job_propose(job, proposal);
     const bool is_decided = proposal != NULL && proposal->result != NULL;
 
     proposal_free(proposal);
     if (code == OK) {
         LOG_WARN("peers.restored", F_STR("region", saved->name),
-                 F_STR("addresses", saved->addresses));
+                 F_STR("addresses", saved->addresses), F_STR("state", state));
         region_auditor_write(&auditor, &(struct region_event){.name = "PeerRestored",
-                                                              .time_ms = command.now_ms,
+                                                              .time_ms = now_ms,
                                                               .details = details,
                                                               .n_details = ARRAY_LEN(details)});
     }
@@ -126,13 +144,15 @@ bool peers_file_restore(struct peers_file *file, struct job *job, struct service
 
 static void list_peer(void *arg, const struct peer_region *region) {
     struct saved_peers *saved = arg;
+    /* The configuration would bring a removed peer back, so the file keeps that removal. */
+    const char *addresses = region->is_removed ? region->configured : region->added;
 
-    if (region->added != NULL && !region->is_removed && !cloud_address_is(region->added) &&
-        saved->n < LIMIT_PEERS) {
+    if (addresses != NULL && !cloud_address_is(addresses) && saved->n < LIMIT_PEERS) {
         struct saved_peer *peer = &saved->items[saved->n++];
 
         memcpy(peer->name, region->name, sizeof(peer->name));
-        (void)snprintf(peer->addresses, sizeof(peer->addresses), "%s", region->added);
+        (void)snprintf(peer->addresses, sizeof(peer->addresses), "%s", addresses);
+        peer->is_removed = region->is_removed;
         peer->is_isolated = region->is_isolated;
         peer->is_paused = region->is_paused;
     }

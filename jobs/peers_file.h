@@ -1,6 +1,6 @@
-/* Keeps a copy of the peers that commands have added in <data>/peers. A region whose store was lost
- * or restored gets them back from there, and with them its failover groups. Peers in the
- * configuration need no copy. An `aws:` peer is left out, because it would start to write. */
+/* Keeps a copy of the peers that commands have added or removed in <data>/peers. A region whose
+ * store was lost or restored repeats those changes, and so finds its failover groups. An `aws:`
+ * peer is left out, because it would start to write. */
 #ifndef JOBS_PEERS_FILE_H
 #define JOBS_PEERS_FILE_H
 

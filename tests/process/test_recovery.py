@@ -200,6 +200,28 @@ def test_a_primary_with_an_empty_store_never_calls_a_valid_key_unknown():
         assert refusal(caller, cluster, EAST, {**key, "AccessKeyId": "AKIA" + "A" * 16}) == ("InvalidClientTokenId", False)
 
 
+def test_a_rebuilt_region_keeps_out_the_configured_peers_that_it_had_removed_or_isolated():
+    def peers():
+        return {row["name"]: row for row in groups.command(cluster, WEST, "region", "list")["regions"]}
+
+    def marks():
+        return {name: mark for name, row in peers().items() for mark in ("removed", "isolated") if row.get(mark)}
+
+    with Cluster([*REGIONS, OUTSIDE]) as cluster:
+        cluster.start().wait_idle()
+        authority = new_token(cluster, WEST)[1]
+        options = {name: ("--address", row["addresses"], "--ca-sha256", authority) for name, row in peers().items()}
+        groups.command(cluster, WEST, "region", "remove", EUROPE, "--force")
+        groups.command(cluster, WEST, "region", "add", OUTSIDE, *options[OUTSIDE], "--isolated")
+        for expected in ({EUROPE: "removed", OUTSIDE: "isolated"}, {OUTSIDE: "isolated"}):
+            time.sleep(2)
+            assert marks() == expected
+            rebuild(cluster, WEST)
+            restart(cluster, WEST)
+            assert marks() == expected
+            groups.command(cluster, WEST, "region", "add", EUROPE, *options[EUROPE])
+
+
 # ---- ordinary starts ----
 
 def test_a_start_waits_for_the_peers_only_briefly():

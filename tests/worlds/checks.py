@@ -166,16 +166,17 @@ def check_serving(world, node):
     """Runs all the time. A node that goes on passing a health check must not go on failing an ordinary read."""
     balancer, began = world.balancer, time.monotonic()
     while node in balancer.nodes and node in balancer.ready and balancer.passes(node, "/readyz"):
+        faults = list(world.nemesis.active)  # a fault may end while the read waits
         answer = world.reader.but(via=node).call("GetSecretValue", timeout=3, SecretId=CANARY)
         if answer.is_ok or not balancer.passes(node, "/readyz"):
             break
         if time.monotonic() - began > READY_SECONDS:
-            if answer.is_unavailable and withholds_canary(world, node):
-                break
             region = world.deployment.region_of(node)
             present = {"passes-current": balancer.passes(node, "/readyz?current"), "unanswered": answer.is_unavailable,
                        "former-site": region in world.lost, "damaged-site": region in world.nemesis.damaged,
-                       **{f"own-{fault.kind}": True for fault in world.nemesis.active if node in fault.nodes}}
+                       **{f"own-{fault.kind}": True for fault in faults + world.nemesis.active if node in fault.nodes}}
+            if answer.is_unavailable and withholds_canary(world, node):
+                break
             world.report("serves", f"{node} passes /readyz, but has failed every read for {READY_SECONDS} s: {answer}",
                          [word for word, is_true in present.items() if is_true])
             break
