@@ -44,9 +44,9 @@ static const struct json_member file_members[] = {
 static const struct json_struct file_json = JSON_STRUCT(file_members);
 #undef SELF
 
-/* Returns true if the saved peer should be added or removed again. An addition or a removal in the
- * store overrides the file. An isolated peer is skipped if the region's level cannot store the
- * isolation, because the peer would become trusted. */
+/* Returns true if the store lacks the change that `saved` describes. The file is ignored if the
+ * store has its own addition or removal of that peer. An isolated peer is skipped if the region's
+ * level cannot store the isolation, because the peer would become trusted. */
 static bool is_missing(const struct service *service, const struct saved_peer *saved) {
     AUTO(peer_release) Redoubt__Peer *stored = NULL;
     struct view *view = view_new(service->engine);
@@ -87,7 +87,8 @@ static struct proposal *new_proposal(struct saved_peer *saved, int64_t now_ms) {
     return proposal_new(COMMAND_PEER_SET, &addition.base);
 }
 
-/* Returns false if the command's outcome is unknown. A refusal would only repeat itself. */
+/* Writes the saved peer to the store. Returns false if the outcome is unknown, so that the caller
+ * tries again. A refused command is not retried. */
 static bool restore_peer(struct job *job, struct service *service, struct saved_peer *saved) {
     const struct region_auditor auditor = service_event_auditor(service);
     const char *state = saved->is_removed ? "removed" : saved->is_isolated ? "isolated" : "added";
@@ -144,7 +145,8 @@ bool peers_file_restore(struct peers_file *file, struct job *job, struct service
 
 static void list_peer(void *arg, const struct peer_region *region) {
     struct saved_peers *saved = arg;
-    /* The configuration would bring a removed peer back, so the file keeps that removal. */
+    /* A removed peer is saved only if [peers] still lists it, because a region with an empty store
+     * would trust that peer again. */
     const char *addresses = region->is_removed ? region->configured : region->added;
 
     if (addresses != NULL && !cloud_address_is(addresses) && saved->n < LIMIT_PEERS) {

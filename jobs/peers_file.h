@@ -1,6 +1,7 @@
-/* Keeps a copy of the peers that commands have added or removed in <data>/peers. A region whose
- * store was lost or restored repeats those changes, and so finds its failover groups. An `aws:`
- * peer is left out, because it would start to write. */
+/* The file <data>/peers lists the peer regions that an administrator has added or removed. If the
+ * store is lost or restored, the leader repeats those changes, so that it can ask its peers for its
+ * failover groups. The file omits `aws:` peers, because a restored region must not begin to write
+ * to AWS by itself. */
 #ifndef JOBS_PEERS_FILE_H
 #define JOBS_PEERS_FILE_H
 

@@ -134,14 +134,6 @@ struct peer_call *transfer_detach(struct peer_client *client, struct transfer *t
     return transfer->call;
 }
 
-/* The response to a forwarded request has the status 200, and the client's response as its body. */
-static bool relays_unavailable(const struct peer_call *call) {
-    static const char start[] = "HTTP/1.1 503 ";
-
-    return call->is_forward && call->response.len >= sizeof(start) - 1 &&
-           memcmp(call->response.data, start, sizeof(start) - 1) == 0;
-}
-
 /* What became of it goes to the caller; the transfer is detached. */
 void transfer_finish(struct peer_client *client, struct transfer *transfer, CURLcode result) {
     struct peer_call *call = transfer->call;
@@ -165,8 +157,10 @@ void transfer_finish(struct peer_client *client, struct transfer *transfer, CURL
     } else {
         (void)snprintf(error, sizeof(error), "the response is not HTTP");
     }
-    if ((status == 503 || relays_unavailable(call)) && transfer->turn.tried > 0) {
-        /* The node may be sealed or outdated, so the next call begins with another node. */
+    if ((status == 503 || (call->is_forward && peer_call_relays(call, "HTTP/1.1 503 "))) &&
+        transfer->turn.tried > 0) {
+        /* A node that answers 503 may refuse every request, for example because it is sealed. The
+         * next call to its region therefore tries another node first. */
         transfer->turn.tried++;
         peer_regions_prefer(client->regions, call->region, &transfer->turn);
     }

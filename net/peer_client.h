@@ -22,6 +22,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 /* Every node answers this path at once, with 503 if it is not ready (api/serving/vitals.h). */
 #define PEER_VITALS_PATH "/v1/vitals"
@@ -130,5 +131,12 @@ void peer_call_free(struct peer_call *call);
 /* The answer's status, and the sentence that came with it: for a log and a terminal, so
  * printable. */
 void peer_call_refusal(const struct peer_call *call, char *out, size_t size);
+
+/* A peer answers a forwarded request with the status 200, and puts the whole HTTP response for the
+ * client into the body. Returns true if that inner response begins with `start`. */
+static inline bool peer_call_relays(const struct peer_call *call, const char *start) {
+    return call->response.len >= strlen(start) &&
+           memcmp(call->response.data, start, strlen(start)) == 0;
+}
 
 #endif

@@ -81,8 +81,8 @@ struct survey {
     bool has_moved;
 };
 
-/* A false answer would stop this node. An isolated peer is therefore never asked, and a witness
- * only if the machine's addresses have changed. */
+/* This node exits if a peer calls it a clone, so it normally asks only trusted peers. It also asks
+ * the witnesses if its machine's addresses have changed. */
 static void add_peer(void *arg, const struct peer_region *region) {
     struct survey *survey = arg;
     const bool is_witness = peer_region_is_witness(region);
@@ -93,7 +93,8 @@ static void add_peer(void *arg, const struct peer_region *region) {
     }
 }
 
-/* Returns the findings of all peers together. A site that reaches this node overrules a witness. */
+/* Asks the peers whether this process is a clone, and merges their answers. A witness's answer is
+ * ignored if a trusted peer confirms that this process is the original. */
 static struct duplicate_answer ask_peers(struct peer_client *client, struct duplicate_query query,
                                          bool has_moved) {
     struct duplicate_answer all = {.is_copy = false};

@@ -372,11 +372,8 @@ static enum step_result leader_failed(struct request *request) {
 }
 
 /* The leader runs a forwarded read again, and may refuse it, for example under a rate limit. */
-static bool is_success(const struct buf *response) {
-    static const char start[] = "HTTP/1.1 200 ";
-
-    return response->len >= sizeof(start) - 1 &&
-           memcmp(response->data, start, sizeof(start) - 1) == 0;
+static bool is_success(const struct peer_call *call) {
+    return peer_call_relays(call, "HTTP/1.1 200 ");
 }
 
 /* Handles the outcome of a signed change that was forwarded to the identities' home region. */
@@ -388,7 +385,7 @@ static enum step_result home_answered(struct request *request) {
     if (call->code != OK || call->status != 200 || response->len == 0) {
         return request_fail(request, home_failed(request, call));
     }
-    if (!is_success(response) &&
+    if (!is_success(call) &&
         memmem(response->data, response->len, wrong_scope, strlen(wrong_scope)) != NULL) {
         return request_fail(
             request,
@@ -418,7 +415,7 @@ enum step_result step_await_peer(struct request *request) {
         return request_stand_in(request);
     }
     if (call->code == OK && call->status == 200 &&
-        (request->answer_by_ms == 0 || is_success(&call->response))) {
+        (request->answer_by_ms == 0 || is_success(call))) {
         return request_next(request, AT_RECORD);
     }
     LOG_DEBUG("request.forward", F_STR("request", request->id),

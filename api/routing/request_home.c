@@ -138,12 +138,8 @@ static bool has_missed_home(const struct request *request) {
 
 /* Returns the response that the home or the leader has given if its status begins with `status`. */
 static const struct buf *relayed(const struct request *request, const char *status) {
-    const struct buf *response =
-        request->code == OK && request->call != NULL ? &request->call->response : NULL;
-
-    return response != NULL && response->len >= strlen(status) &&
-                   memcmp(response->data, status, strlen(status)) == 0
-               ? response
+    return request->code == OK && request->call != NULL && peer_call_relays(request->call, status)
+               ? &request->call->response
                : NULL;
 }
 

@@ -118,7 +118,8 @@ bool judge_are_identities_writable(const struct overview *overview,
 void judge_advise_automatic_identities(struct judge *judge, const struct group_summary *identities);
 void judge_identities(struct judge *judge);
 void judge_doubts(struct judge *judge);
-/* Adds the steps for a stopped group of which no answering member has a complete copy. */
+/* Adds the cure for a group that cannot fail over, because no reachable member has all its data.
+ * `condition` begins the advice, for example "If they are lost". */
 void judge_advise_without_copy(struct judge *judge, const char *condition);
 void judge_backup(struct judge *judge);
 void judge_losses(struct judge *judge);

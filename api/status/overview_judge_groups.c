@@ -19,8 +19,9 @@ const struct group_summary *judge_find_group(const struct overview_region *regio
     return NULL;
 }
 
-/* Within one epoch, the primary knows most, followed by the members that hear from it. A member
- * without a complete copy comes last, because a cure must not choose it for a failover. */
+/* Ranks the members' reports of one epoch. `status` uses the highest report, and proposes its
+ * region for a failover. The primary ranks first, then the followers that reach it, then the other
+ * followers. Among the last, a follower that is still copying the group ranks lowest. */
 static int rank_of(const struct group_summary *report) {
     return !group_summary_is(report, GROUP_IS_FOLLOWER) ? 3
            : report->is_writable                        ? 2

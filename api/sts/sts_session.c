@@ -233,8 +233,9 @@ static enum errc check_role_is_confirmed(struct op_context *context, const char 
                    context->region);
 }
 
-/* Nodes check a session by their wall clocks. After a clock was set back, the region's time stays
- * ahead for some seconds, and a session with that date would count as expired or last too long. */
+/* Returns the issue time of a new session. After the wall clock was set back, context->now_ms stays
+ * in the future for some seconds. A session's dates are checked against the wall clock, so such a
+ * session would be refused or last too long. */
 static int64_t issue_time_ms(const struct op_context *context) {
     const int64_t wall_ms = world_wall_ms(context->world);
 
