@@ -156,17 +156,10 @@ def check_lag(world):
             world.report_loss(fact, state, f"{node} shows {state!r} instead of {fact.states[floor]!r}, and claims to be current")
 
 
-def withholds_canary(world, node):
-    """A former primary must not serve a secret whose last write got no majority. It is not current then, and still answers for other names."""
-    return (not world.balancer.passes(node, "/readyz?current")
-            and world.client.but(via=node).call("GetSecretValue", timeout=1, SecretId=CANARY + "-missing").code == "ResourceNotFoundException")
-
-
 def check_serving(world, node):
     """Runs all the time. A node that goes on passing a health check must not go on failing an ordinary read."""
     balancer, began = world.balancer, time.monotonic()
     while node in balancer.nodes and node in balancer.ready and balancer.passes(node, "/readyz"):
-        faults = list(world.nemesis.active)  # a fault may end while the read waits
         answer = world.reader.but(via=node).call("GetSecretValue", timeout=3, SecretId=CANARY)
         if answer.is_ok or not balancer.passes(node, "/readyz"):
             break
@@ -174,9 +167,7 @@ def check_serving(world, node):
             region = world.deployment.region_of(node)
             present = {"passes-current": balancer.passes(node, "/readyz?current"), "unanswered": answer.is_unavailable,
                        "former-site": region in world.lost, "damaged-site": region in world.nemesis.damaged,
-                       **{f"own-{fault.kind}": True for fault in faults + world.nemesis.active if node in fault.nodes}}
-            if answer.is_unavailable and withholds_canary(world, node):
-                break
+                       **{f"own-{fault.kind}": True for fault in world.nemesis.active if node in fault.nodes}}
             world.report("serves", f"{node} passes /readyz, but has failed every read for {READY_SECONDS} s: {answer}",
                          [word for word, is_true in present.items() if is_true])
             break

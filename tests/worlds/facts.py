@@ -133,8 +133,4 @@ class Access(Fact):
         answer = client.but(**self.credentials).call("GetSecretValue", SecretId=CANARY)
         if answer.code == "ExpiredTokenException":  # no world lasts as long as a session
             return EXPIRED, answer.region
-        # Without --automatic, only a home that is cut off may have new credentials. The other members rightly refuse them with a 503.
-        may_be_lacking = self.world.plan.mode != "automatic" and self.world.nemesis.active and self.verified == 0
-        if may_be_lacking and "cannot check the credentials" in answer.message:
-            return REFUSED, answer.region
         return None if answer.is_unavailable else REFUSED if answer.code in REFUSALS else ALLOWED, answer.region

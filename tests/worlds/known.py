@@ -22,12 +22,12 @@ class Known:
 KNOWN = [
     # Whether a node may serve
     Known("later-peers-are-forgotten", "A site whose whole disk goes back to a snapshot refuses the sites that were invited after that state.",
-          "cure advice writes identity-writes key-calls serves secret-kept identity-kept", "installed snapshot before-new-site", (41,)),
+          "cure writes identity-writes key-calls serves secret-kept identity-kept", "installed snapshot before-new-site", (41,)),
     Known("wrong-clock-passes", "A region of one node that hears fewer than two other places passes its health checks while its clock makes it "
           "refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
-    Known("clones-end-quorum", "If a second of its three nodes is cloned before the first has rebuilt itself, a region has no leader until "
-          "somebody recovers it.", "writes identity-writes key-calls cure secret-kept identity-kept", "quorum-cloned !wrong-state", (20452, 1020208)),
+    Known("clones-end-quorum", "After copies of two of its three nodes have run at once, a region has no leader until somebody recovers it.",
+          "writes identity-writes key-calls cure", "quorum-cloned", (1020208,)),
 
     # `protect` on an account that is in use
     Known("protect-changes-access", "`protect` lets callers read what they could not read, and locks others out.",

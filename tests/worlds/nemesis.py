@@ -9,7 +9,7 @@ import time
 
 import marks
 import simulator
-from health import RECOVERY_SECONDS, Fault, Health
+from health import Fault, Health
 
 AMBUSH_SECONDS = 12
 TRANSITIONS = ("CANDIDACY_BEGINS", "TAKEOVER", "LOG_REWOUND", "VOTER_RETURNS")
@@ -25,7 +25,6 @@ class Nemesis(Health):
         super().__init__(world.deployment)
         self.world, self.rng = world, world.nemesis_rng
         self.snapshots = []  # (region, time, folder)
-        self.clone_ends = {}  # the time at which each node's clone was stopped; the node then has to rebuild itself
         self.n_interruptions = 3 * world.plan.interrupts  # the number that is left
 
     # ---- steps ----
@@ -74,8 +73,6 @@ class Nemesis(Health):
         fault.undo()
         self.active.remove(fault)
         self.last_cure = self.last_change = time.monotonic()
-        if fault.kind == "clone":
-            self.clone_ends.update(dict.fromkeys(fault.nodes, self.last_cure))
         self.deployment.set_cuts(self.cuts())
 
     def end_all(self, is_meant):
@@ -193,7 +190,6 @@ class Nemesis(Health):
                 self.begin(Fault("clone", f"clone {node}", undo=lambda: self.deployment.remove_copy(copy), is_visible=False))
             self.world.circumstances.add("cloned")
             cloned = {each for fault in self.active if fault.kind == "clone" for each in fault.nodes}
-            cloned.update(each for each, ended in self.clone_ends.items() if self.last_change - ended < RECOVERY_SECONDS)
             if len(cloned.intersection(self.deployment.nodes_of(self.deployment.region_of(node)))) > 1:
                 self.world.circumstances.add("quorum-cloned")
             self.deployment.start(copy, wait=False)

@@ -10,8 +10,8 @@ from machine import lacks
 from seed import IS_LONG, SEED
 
 N_FRESH = 200
-FOUND_WRONG_CURES = (20016, 20104, 1020195)
-FOUND_FIXED_FAULTS = (*FOUND_WRONG_CURES, 16, 62, 122, 20785, 1000001, 1000016, 1000020, 1000030, 1003314, 1020208, 1020305, 1020552)
+FOUND_FIXED_FAULTS = (20016, 20104, 1020195)
+FOUND_SERVING_FAULTS = (16, 62, 122, 20785, 1000001, 1000016, 1000020, 1000030, 1003314, 1020208, 1020305, 1020552)
 
 
 @functools.cache
@@ -32,8 +32,12 @@ def test_a_known_fault_still_appears(fault):
 
 @pytest.mark.parametrize("seed", FOUND_FIXED_FAULTS)
 def test_a_fixed_fault_stays_away(seed):
-    result = world(seed)  # it fails on every violation that known.py does not list
-    assert result.cured or seed not in FOUND_WRONG_CURES
+    assert world(seed).cured
+
+
+@pytest.mark.parametrize("seed", FOUND_SERVING_FAULTS)
+def test_a_fixed_fault_of_serving_stays_away(seed):
+    assert world(seed).failures() == []
 
 
 def test_a_seed_gives_the_same_trace_twice():
