@@ -32,6 +32,7 @@ struct keeper {
     bool has_old_leader;
     struct buf saved; /* the text of the doubt's file */
     bool has_failed;  /* the last attempt to write a file has failed */
+    bool may_save;    /* the node has been ready, so its state may replace the files */
     struct peers_file peers;
 };
 
@@ -302,7 +303,8 @@ static void run_round(struct keeper *keeper) {
         (service->doubts & REASON(UNCONFIRMED)) && !doubt->is_new && !doubt->went_back;
 
     recovery_unlock(service);
-    if (is_ready && service->test == NULL && !may_wait) {
+    keeper->may_save |= is_ready && service->test == NULL;
+    if (is_ready && keeper->may_save && !may_wait) {
         save_files(keeper);
     }
 }
@@ -337,5 +339,8 @@ void recovery_keeper_job(struct job *job, void *service) {
         run_round(&keeper);
         job_caught_up(job);
     } while (rest(&keeper));
+    if (keeper.may_save) { /* a peer may have been added since the last round */
+        save_files(&keeper);
+    }
     buf_fini(&keeper.saved);
 }

@@ -1,6 +1,7 @@
 #include "api/pipeline/request_serving.h"
 
 #include "api/access/signer.h"
+#include "api/identity_home.h"
 #include "api/routing/request_groups.h"
 #include "base/metrics.h"
 
@@ -52,6 +53,16 @@ enum step_result request_await_regions(struct request *request, enum step step) 
                                         : refuse(request, obstacle, "serve the request");
 }
 
+/* A region that has just taken over the identities becomes current a moment later. A request with
+ * an unknown access key waits for that, so that its caller gets a final answer. */
+static bool awaits_own_lease(const struct request *request, const struct obstacle *obstacle) {
+    struct identity_home home;
+
+    return obstacle->reason == REASON_BEHIND_PRIMARY &&
+           metric_clock_us() - request->start_us < LIMIT_CONFIRMATION_MS * UINT64_C(1000) &&
+           identity_home_find(request->service, &home) == OK && home.region[0] == '\0';
+}
+
 enum step_result request_refuse_caller(struct request *request, enum errc code,
                                        const char *access_key_id) {
     const struct service *service = request->service;
@@ -66,7 +77,7 @@ enum step_result request_refuse_caller(struct request *request, enum errc code,
     }
     request->caller = NULL;
     if (obstacle == NULL || obstacle->reason == REASON_UNCONFIRMED ||
-        request_meets_start(request)) {
+        request_meets_start(request) || awaits_own_lease(request, obstacle)) {
         request->err.code = OK;
         return request_pause(request, AT_AUTHENTICATE);
     }

@@ -183,7 +183,6 @@ def test_a_region_gets_another_root_key():
         west.create_secret(Name="own", SecretString="of the west", AddReplicaRegions=[{"Region": EAST}])
         wait_in_sync(west, "own", [EAST])
         key = cluster.data / EAST / "root.key"  # the nodes of a dev region share the file
-        eventually(lambda: all((cluster.node_data(node) / "peers").exists() for node in cluster.nodes_of(EAST)), what="the saved peers")
 
         cluster.stop(EAST)
         follower = cluster.followers(WEST)[0]

@@ -246,7 +246,7 @@ def test_a_removed_node_says_so():
         restart(cluster, node)
         assert "was removed" in cluster.why_not_ready(node) and "was removed" in groups.run(cluster, node, "health").stderr
         cluster.kill(node)
-        shutil.rmtree(cluster.node_data(node))  # the advice says so
+        cluster.node_data(node).rename(cluster.node_folder(node) / "data.removed")  # the message advises these steps
         join(cluster, node, cluster.leader(EAST), *new_token(cluster, cluster.leader(EAST)))
         cluster.start(node)
 

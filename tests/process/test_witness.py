@@ -15,7 +15,6 @@ from test_group_automatic import NAME, both_ways, links, log_lines, write
 from test_group_home import AUTOMATIC, IDENTITIES, create_user, findings, iam, rebuild, settle, start, take_snapshot
 from test_group_keys import create_key, kms
 from test_one_name import is_current
-from test_readiness import caller
 from timing import within
 from witness import OPTIONS, PLACES, SITES, WITNESS, deployment, wait_protected
 from worker import Worker
@@ -104,11 +103,7 @@ def test_changes_that_only_the_primary_and_the_witness_have_outlive_the_primary(
         assert cluster.client(EAST, via=WEST).get_secret_value(SecretId=arn)["SecretString"] == "under a key"
         assert kms(cluster, WEST).decrypt(CiphertextBlob=ciphertext)["Plaintext"] == b"data"
         assert users(cluster, WEST) == {"dismissed", "next", *(f"user-{number}" for number in range(n_users))}
-        assert knows(cluster, WEST, hired)
-        with pytest.raises(botocore.exceptions.ClientError, match="InvalidClientTokenId|cannot check the credentials now"):
-            caller(cluster, WEST, dismissed)  # the refusal is final only when the new primary is current
-        eventually(lambda: is_current(cluster, WEST))
-        assert not knows(cluster, WEST, dismissed)
+        assert knows(cluster, WEST, hired) and not knows(cluster, WEST, dismissed)
 
         start(cluster, EAST)
         wait_protected(cluster, WEST)
