@@ -4,6 +4,7 @@
 #include "base/folder.h"
 #include "base/log.h"
 #include "base/node_id.h"
+#include "cluster/raft/transport/member.h"
 #include "crypto/key_file.h"
 #include "net/resolver.h"
 #include "server/config/members_file.h"
@@ -49,8 +50,8 @@ static uint64_t machine_digest(const struct config *config) {
 
 enum machine { MACHINE_UNKNOWN, MACHINE_SAME, MACHINE_OTHER };
 
-/* <data>/machine has the digest of the machine on which a peer has last reached this node. It only
- * decides when and whom the node asks, so errors do not matter. */
+/* <data>/machine has the digest of the machine on which this node was last known to be no clone. It
+ * only decides when and whom the node asks, so errors do not matter. */
 static enum machine compare_machine(const struct config *config, bool may_replace) {
     char path[PATH_MAX], present[NODE_ID_TEXT + 1];
     struct secret saved = {.data = NULL};
@@ -104,12 +105,7 @@ static struct duplicate_answer ask_peers(struct peer_client *client, struct dupl
 
     peer_regions_each(peer_client_regions(client), add_peer, &survey);
     for (size_t i = 0; i < survey.n; i++) {
-        calls[i] = peer_call_to(survey.peers[i], DUPLICATE_PATH, "application/json");
-        if (calls[i] != NULL) {
-            json_struct_write(&calls[i]->body, &duplicate_query_json, &query);
-            calls[i]->timeout_ms = LIMIT_PEER_CONNECT_MS;
-            calls[i]->is_probe = calls[i]->may_be_to_witness = true;
-        }
+        calls[i] = duplicate_call_new(survey.peers[i], DUPLICATE_PATH, &query);
     }
     peer_client_call_all(client, calls, survey.n);
     for (size_t i = 0; i < survey.n; i++) {
@@ -143,37 +139,76 @@ static struct duplicate_answer check_node(struct peer_client *client, uint64_t n
 
 /* --- before the start --- */
 
+/* A node of a larger region calls the address that its region has for it. The node's own port is
+ * still closed, so any process that answers with its id is the original. */
+static bool is_copy_of_member(struct peer_client *client, uint64_t node,
+                              const struct members_file *members) {
+    const struct duplicate_query query = {
+        .node = node, .process = duplicate_process_id(), .is_stopping = true};
+    struct peer_call *call = duplicate_call_new("", DUPLICATE_CHECK_PATH, &query);
+    struct member_address address;
+
+    for (size_t i = 0; call != NULL && i < members->n; i++) {
+        if (members->members[i].id == node &&
+            member_address_parse(members->members[i].address, &address) == OK) {
+            peer_client_set_node(client, node, address.peer);
+            call->node = node;
+            peer_client_call_all(client, &call, 1);
+            break;
+        }
+    }
+    const bool is_copy = duplicate_answer_of(call).is_copy;
+
+    peer_call_free(call);
+    return is_copy;
+}
+
 /* The check uses a temporary peer client. The service's client would start replication, and the
- * peers would then take a clone for the region's newest incarnation. Nodes that join by certificate
- * skip the check, because their orchestrator changes their addresses at every start, and runs each
- * node only once. */
-enum errc duplicates_check_start(struct parts *parts, struct err *err) {
+ * peers would then take a clone for the region's newest incarnation. */
+static bool is_copy_at_start(const struct parts *parts, const struct members_file *members) {
     const struct config *config = parts->config;
     struct peer_client_options options = {.tls = certificates_peer_files(config),
                                           .peers = config->peers,
                                           .n_peers = config->n_peers,
                                           .own_region = config->region};
-    struct peer_client *client = NULL;
-    struct members_file members;
-    struct err ignored; /* the following subsystems meet the same errors, and report them */
-
-    if (config->join_by_certificate || parts->service.test != NULL ||
-        members_file_read(config->data, &members, &ignored) != OK || members.n > 1 ||
-        compare_machine(config, false) != MACHINE_OTHER) {
-        return OK;
-    }
     struct view *view = view_new(parts->service.engine);
+    struct peer_client *client = NULL;
+    struct err ignored; /* the following subsystems meet the same errors, and report them */
     const bool is_copy = view != NULL &&
                          node_identity_load(config->data, &options.own_node, &ignored) == OK &&
                          peer_client_new(&options, &client, &ignored) == OK &&
                          peer_regions_read(peer_client_regions(client), view) == OK &&
                          peer_client_start(client, &ignored) == OK &&
-                         check_node(client, options.own_node, 0, true).is_copy;
+                         (members->n > 1 ? is_copy_of_member(client, options.own_node, members)
+                                         : check_node(client, options.own_node, 0, true).is_copy);
 
     view_free(view);
     peer_client_stop(client);
-    parts->is_copy = is_copy;
-    return is_copy ? err_set(err, ERR_RESOURCE_EXISTS, DUPLICATE_REFUSAL) : OK;
+    return is_copy;
+}
+
+/* Nodes that join by certificate skip the check, because their orchestrator changes their addresses
+ * at every start, and runs each node only once. */
+enum errc duplicates_check_start(struct parts *parts, struct err *err) {
+    const struct config *config = parts->config;
+    struct members_file members;
+    struct err ignored;
+
+    if (config->join_by_certificate || parts->service.test != NULL ||
+        members_file_read(config->data, &members, &ignored) != OK) {
+        return OK;
+    }
+    const enum machine machine = compare_machine(config, false);
+
+    parts->is_copy = machine == MACHINE_OTHER && is_copy_at_start(parts, &members);
+    if (parts->is_copy) {
+        return err_set(err, ERR_RESOURCE_EXISTS, DUPLICATE_REFUSAL);
+    }
+    /* A region's only node that has moved records its new machine when a peer has reached it. */
+    if (machine == MACHINE_UNKNOWN || (machine == MACHINE_OTHER && members.n > 1)) {
+        (void)compare_machine(config, true);
+    }
+    return OK;
 }
 
 /* --- while the node runs --- */

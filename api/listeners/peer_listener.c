@@ -130,7 +130,7 @@ const struct peer_path peer_paths[] = {
     {"POST", PEER_VITALS_PATH, PEER_REGIONS | PEER_NODES | WITNESS_BOTH_WAYS,
      .handle = vitals_handle},
     {"POST", DUPLICATE_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = duplicate_handle},
-    {"POST", DUPLICATE_CHECK_PATH, PEER_TRUSTED | WITNESS_BOTH_WAYS,
+    {"POST", DUPLICATE_CHECK_PATH, PEER_TRUSTED | PEER_NODES | WITNESS_BOTH_WAYS,
      .handle = duplicate_check_handle},
     {"POST", "/v1/replicate", PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = replicate_handle},
     {"POST", "/v1/replicate/for", PEER_NODES, .handle = replicate_for_handle},

@@ -3,6 +3,7 @@
 #include "api/response.h"
 #include "api/waiter.h"
 #include "base/log.h"
+#include "model/json_struct.h"
 #include "storage/lives.h"
 
 #include <pthread.h>
@@ -15,7 +16,7 @@ static const struct json_member query_members[] = {
     {"life", MEMBER_ID, AT(life)},         {"stopping", MEMBER_FLAG, AT(is_stopping)},
     {"address", MEMBER_TEXT, AT(address)},
 };
-const struct json_struct duplicate_query_json = JSON_STRUCT(query_members);
+static const struct json_struct duplicate_query_json = JSON_STRUCT(query_members);
 #undef SELF
 
 #define SELF struct duplicate_answer
@@ -26,6 +27,18 @@ static const struct json_member answer_members[] = {
 };
 static const struct json_struct duplicate_answer_json = JSON_STRUCT(answer_members);
 #undef SELF
+
+struct peer_call *duplicate_call_new(const char *region, const char *path,
+                                     const struct duplicate_query *query) {
+    struct peer_call *call = peer_call_to(region, path, "application/json");
+
+    if (call != NULL) {
+        json_struct_write(&call->body, &duplicate_query_json, query);
+        call->timeout_ms = LIMIT_PEER_CONNECT_MS;
+        call->is_probe = call->may_be_to_witness = true;
+    }
+    return call;
+}
 
 struct duplicate_answer duplicate_answer_of(const struct peer_call *call) {
     struct duplicate_answer answer;
@@ -66,7 +79,7 @@ void duplicate_read_last(char out[DUPLICATE_ADDRESS]) {
 
 static void log_copy(const char *region, const struct duplicate_query *query) {
     LOG_WARN("node.copy_stopped", F_STR("region", region), F_STR("address", query->address),
-             F_STR("detail", "a clone of the region's only node has started, and stops itself"));
+             F_STR("detail", "a clone of a node has started, and stops itself"));
 }
 
 /* Answers a malformed request, and returns false for it. */
@@ -111,6 +124,9 @@ void duplicate_check_handle(struct exchange *exchange, const struct service *ser
     const bool is_copy = query.node == status.id && !is_original;
 
     if (is_copy && query.is_stopping) {
+        if (query.address[0] == '\0') { /* the clone itself has called */
+            exchange_client(exchange, query.address, sizeof(query.address));
+        }
         log_copy(service->region, &query);
         CHECK(pthread_mutex_lock(&process.lock) == 0);
         memcpy(process.copy_address, query.address, sizeof(query.address));
@@ -161,17 +177,14 @@ static void relay_fini(struct waiter *waiter) {
 
 static void relay_begin(struct waiter *waiter) {
     struct relay *relay = CONTAINER_OF(waiter, struct relay, waiter);
-    struct peer_call *call = peer_call_to(relay->region, DUPLICATE_CHECK_PATH, "application/json");
+    struct peer_call *call = duplicate_call_new(relay->region, DUPLICATE_CHECK_PATH, &relay->query);
 
     relay->call = call;
     if (call == NULL) {
         response_send_no_memory(waiter_end(waiter));
         return;
     }
-    json_struct_write(&call->body, &duplicate_query_json, &relay->query);
     call->address = 1; /* an administrator's address counts before one that a copy has announced */
-    call->timeout_ms = LIMIT_PEER_CONNECT_MS;
-    call->is_probe = call->may_be_to_witness = true;
     waiter_call(waiter, call);
 }
 

@@ -1,13 +1,12 @@
-/* Tells the only node of a region whether it is a copy of a running machine (cluster/REGION.md, "A
- * copy of a region's only node").
+/* Tells a node whether it is a copy of a running machine (cluster/REGION.md, "A copy of a node").
  *
- * The node sends a query to DUPLICATE_PATH of a peer. The peer passes it on to DUPLICATE_CHECK_PATH
- * at the address that it has for the node's region, and reports which process has answered. */
+ * A region's only node sends a query to DUPLICATE_PATH of a peer. The peer passes it on to
+ * DUPLICATE_CHECK_PATH at the address that it has for the node's region, and reports which process
+ * has answered. A node of a larger region calls DUPLICATE_CHECK_PATH at its own address. */
 #ifndef API_PEER_DUPLICATE_ENDPOINT_H
 #define API_PEER_DUPLICATE_ENDPOINT_H
 
 #include "api/request.h"
-#include "model/json_struct.h"
 
 #define DUPLICATE_PATH       "/v1/duplicate"
 #define DUPLICATE_CHECK_PATH "/v1/duplicate/check"
@@ -17,7 +16,7 @@ enum { DUPLICATE_ADDRESS = 64, DUPLICATE_NOTICE_MINUTES = 15 };
 struct duplicate_query {
     uint64_t node, process;
     uint64_t life;                   /* the region's present life, or 0 */
-    bool is_stopping;                /* the sender has learnt that it is a copy */
+    bool is_stopping;                /* the sender exits if it is a copy */
     char address[DUPLICATE_ADDRESS]; /* the peer adds the sender's IP address */
 };
 
@@ -28,9 +27,10 @@ struct duplicate_answer {
     bool is_overtaken; /* the peer has heard of a later life, and so refuses the sender's batches */
 };
 
-extern const struct json_struct duplicate_query_json;
-
 struct peer_call;
+/* Returns an owned call that carries the query, or NULL if memory runs out. */
+struct peer_call *duplicate_call_new(const char *region, const char *path,
+                                     const struct duplicate_query *query);
 /* Parses a completed call's response. All members are false if the call is NULL or has failed. */
 struct duplicate_answer duplicate_answer_of(const struct peer_call *call);
 

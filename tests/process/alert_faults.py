@@ -142,6 +142,7 @@ def a_node_is_sealed_and_another_cloned(watch):
         cluster.stop(cloned)
         shutil.copytree(cluster.node_folder(cloned), cluster.node_folder(clone), dirs_exist_ok=True,
                         ignore=shutil.ignore_patterns("*.conf", "*.sock"))
+        (cluster.node_data(clone) / "machine").unlink()  # the clone does not notice that it has moved, and so does not exit
         shutil.copy(cluster.data / "ca.crt", cluster.node_folder(clone))
         cluster.start(cloned)
         cluster.start(clone, wait=False)

@@ -80,6 +80,7 @@ def test_a_node_runs_twice(three):
     cloned, clone = three.follower, three.add_node(EAST)
     three.stop(cloned)
     shutil.copytree(three.node_folder(cloned), three.node_folder(clone), dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.conf", "*.sock"))
+    (three.node_data(clone) / "machine").unlink()  # the clone does not notice that it has moved, and so does not exit
     shutil.copy(three.data / "ca.crt", three.node_folder(clone))
     three.start(cloned)
     three.start(clone, wait=False)

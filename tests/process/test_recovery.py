@@ -1,4 +1,4 @@
-"""Checks what a region serves while it may lack something (docs/reference/balancers.md), and what becomes of a clone of its only node."""
+"""Checks what a region serves while it may lack something (docs/reference/balancers.md), and what becomes of a clone of a node."""
 import contextlib
 import json
 import re
@@ -291,7 +291,7 @@ def test_a_frozen_signing_region_delays_no_list_and_no_miss():
 @contextlib.contextmanager
 def clone(cluster, region):
     """Copies a running machine to other ports, and yields a function that starts the copy."""
-    folder, processes = cluster.node_folder(region).with_name("clone"), []
+    folder, processes = cluster.node_folder(region).with_name("clone-" + region.replace("/", "-")), []
     shutil.copytree(cluster.node_folder(region), folder, ignore=shutil.ignore_patterns("*.sock"))
     config = folder / cluster.config(region).name
     config.write_text(re.sub(r"(?m)^(listen = .*:)(\d+)$", lambda match: f"{match[1]}{int(match[2]) + 50}", config.read_text()))
@@ -361,11 +361,32 @@ def test_the_original_outranks_a_clone_that_has_run_in_its_absence(is_stopped_fi
         settle(cluster, EAST)
 
 
+def test_clones_of_all_nodes_leave_their_region_alone():
+    with Cluster([EAST], nodes=3) as cluster, contextlib.ExitStack() as stack:
+        leader = cluster.start().wait_idle().leader(EAST)
+        for process in [stack.enter_context(clone(cluster, node))() for node in cluster.nodes_of(EAST)]:
+            expect_stop(process)
+        time.sleep(3)
+        cluster.client(EAST).create_secret(Name=NAME, SecretString="first")
+        assert cluster.leader(EAST) == leader and not log_lines(cluster, "node.twin")
+        assert [node["checks"]["copy_address"] for node in status(cluster, EAST)["regions"][0]["nodes"]] == ["127.0.0.1"] * 3
+
+
+def test_a_node_that_has_moved_within_a_larger_region_is_no_clone():
+    with Cluster([EAST], nodes=3) as cluster:
+        node = cluster.start().followers(EAST)[0]
+        cluster.kill(node)
+        (cluster.node_data(node) / "machine").write_text("0" * 16)
+        cluster.start(node)
+        assert (cluster.node_data(node) / "machine").read_text() != "0" * 16 and not log_lines(cluster, "node.copy_stopped")
+
+
 def test_another_region_stops_forwarding_to_a_node_that_stands_aside():
     """A follower makes no other calls to that region, so only the forwarded requests can show it the refusal."""
     with Cluster([EAST, WEST], nodes=3) as cluster:
         cluster.start().wait_idle().client(EAST).create_secret(Name=NAME, SecretString="first")
         node = cluster.nodes_of(EAST)[0]
+        (cluster.node_data(node) / "machine").unlink()  # the clone does not notice that it has moved, and so does not exit
         with clone(cluster, node) as start:
             start()
             eventually(lambda: "using its node id" in (cluster.why_not_ready(node) or ""))

@@ -178,20 +178,13 @@ class Nemesis(Health):
             boot(offset)
 
     def clone(self):
-        """Starts a copy of a running machine at another address. In a region of several nodes, the original stands aside with it.
-        A region's only node must go on serving, and the copy must stop by itself."""
+        """Starts a copy of a running machine at another address. The original must go on serving, and the copy must stop by itself."""
         nodes = [node for node in self.deployment.nodes_of(*self.deployment.members) if self.is_free(node)]
         if nodes and not self.damaged:
             node = self.rng.choice(nodes)
             copy = self.deployment.copy_machine(node)
-            if "/" in node:
-                self.hold("clone", node, lambda: self.deployment.remove_copy(copy))
-            else:
-                self.begin(Fault("clone", f"clone {node}", undo=lambda: self.deployment.remove_copy(copy), is_visible=False))
+            self.begin(Fault("clone", f"clone {node}", undo=lambda: self.deployment.remove_copy(copy), is_visible=False))
             self.world.circumstances.add("cloned")
-            cloned = {each for fault in self.active if fault.kind == "clone" for each in fault.nodes}
-            if len(cloned.intersection(self.deployment.nodes_of(self.deployment.region_of(node)))) > 1:
-                self.world.circumstances.add("quorum-cloned")
             self.deployment.start(copy, wait=False)
 
     # ---- an administrator ----

@@ -243,7 +243,7 @@ static const struct expected {
     {"POST", "/v1/overview/relay", true, false, false},
     /* A region learns who answers at its own address, and whether a node id is this node's. */
     {"POST", "/v1/duplicate", true, false, false},
-    {"POST", "/v1/duplicate/check", true, false, false},
+    {"POST", "/v1/duplicate/check", true, true, false},
     /* A region learns that its requests arrive. */
     {"POST", "/v1/ping", true, false, false},
     {"POST", "/v1/ping/retry", true, false, false},
