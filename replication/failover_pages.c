@@ -172,11 +172,6 @@ struct changes_walk {
     enum errc code;
 };
 
-static bool is_lost_change(const Redoubt__Link *link) {
-    return link->failure == REDOUBT__VERDICT__VERDICT_LOST_CHANGE ||
-           link->failure == REDOUBT__VERDICT__VERDICT_STALE;
-}
-
 static enum errc add_change(struct changes_walk *walk, const struct name_place *place,
                             const Redoubt__Link *link) {
     struct failover_row *row = &walk->page->rows[walk->page->n];
@@ -213,7 +208,7 @@ static bool look_at_link(void *arg, const struct name_place *place, const Redoub
     }
     walk->looked_at++;
     walk->at = *place;
-    if (is_lost_change(link)) {
+    if (link_has_lost_change(link)) {
         walk->code = add_change(walk, place, link);
     }
     return walk->code == OK;
@@ -330,7 +325,7 @@ enum errc failover_row_find(const struct view *view, enum failover_list list, co
     *ret = code == OK && secret != NULL && strcmp(secret->suffix, ref->suffix) == 0;
     if (*ret && list == FAILOVER_CHANGED) {
         code = view_link(view, ref->account, ref->name, region, &link);
-        *ret = code == OK && link != NULL && is_lost_change(link);
+        *ret = code == OK && link != NULL && link_has_lost_change(link);
         redoubt__link__free_unpacked(link, NULL);
     } else {
         *ret = *ret && is_listed(list, region, secret);

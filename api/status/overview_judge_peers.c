@@ -199,6 +199,22 @@ static void judge_duplicates(struct judge *judge, const struct overview_peer *pe
     }
 }
 
+static void advise_newer_replicas(struct judge *judge, const char *peer, bool may_have_orphans) {
+    const char *own = judge->region->region;
+
+    judge_ask(judge, CURE_IS_WANTED, own, SAYING("Is the state in %s the right one?", own));
+    RUN(judge, HERE,
+        "Only you can tell which side is right. To overwrite the replicas that are newer",
+        "region rejoin --send-all");
+    if (may_have_orphans) {
+        RUN(judge, HERE, "To delete the replicas that have no primary",
+            "region diff %s %s --remove-orphans", own, peer);
+    }
+    OTHERWISE(judge);
+    ADVISE_AT(judge, IN(peer), DECIDE,
+              "To keep a replica's state instead, promote it with StopReplicationToReplica.");
+}
+
 static void judge_replicas(struct judge *judge, const struct replication_region *to,
                            const struct overview_peer *peer) {
     const struct overview_region *other = judge_find_region(judge->overview, to->region);
@@ -214,15 +230,7 @@ static void judge_replicas(struct judge *judge, const struct replication_region 
                count_text(many, (uint64_t)peer->differences, "replica differs from its primary",
                           "replicas differ from their primaries"));
         LOOK(judge, HERE, "To list the differences", "region diff %s %s", own, to->region);
-        judge_ask(judge, CURE_IS_WANTED, own, SAYING("Is the state in %s the right one?", own));
-        RUN(judge, HERE,
-            "Only you can tell which side is right. To overwrite the replicas that are newer",
-            "region rejoin --send-all");
-        RUN(judge, HERE, "To delete the replicas that have no primary",
-            "region diff %s %s --remove-orphans", own, to->region);
-        OTHERWISE(judge);
-        ADVISE_AT(judge, IN(to->region), DECIDE,
-                  "To keep a replica's state instead, promote it with StopReplicationToReplica.");
+        advise_newer_replicas(judge, to->region, true);
     }
     if (can_compare && to->is_unconfirmed) {
         REPORT(judge, PROBLEM_REPLICAS_UNCONFIRMED,
@@ -392,8 +400,16 @@ static void judge_link(struct judge *judge, const struct replication_region *to)
         REPORT(judge, PROBLEM_REPLICATION_FAILED, "%s in %s.",
                count_text(many, to->failed, "replica has failed", "replicas have failed"),
                to->region);
-        LOOK(judge, HERE, "To see the reasons", "replication status");
-        ADVISE(judge, REMOVE_CAUSE, "Each reason says how to go on.");
+        if (to->lost_changes > 0) {
+            EXPLAIN(judge, " %s a change that %s has lost.",
+                    count_text(many, to->lost_changes, "replica has", "replicas have"),
+                    judge->region->region);
+            LOOK(judge, HERE, "To list such replicas", "region rejoin");
+            advise_newer_replicas(judge, to->region, false);
+        } else {
+            LOOK(judge, HERE, "To see the reasons", "replication status");
+            ADVISE(judge, REMOVE_CAUSE, "Each reason says how to go on.");
+        }
     }
     judge_peer(judge, to);
 }

@@ -80,6 +80,24 @@ static struct remainder count_remainder(const struct judge *judge,
     return remainder;
 }
 
+/* `protect` takes in every peer, and fails if one is silent. A region that was invited and has
+ * never joined would block it for ever, so the command leaves out all silent regions. */
+static void advise_protect(struct judge *judge, const char *at) {
+    const size_t room = CURE_COMMAND - sizeof("redoubt protect --without  --without ") -
+                        strlen(judge->region->region);
+    char others[OVERVIEW_SENTENCE] = "";
+
+    for (size_t i = 0; i < judge->overview->n_regions; i++) {
+        const struct overview_region *region = &judge->overview->regions[i];
+
+        if (region != judge->region && !region->answers && !region->is_running &&
+            strlen(others) + strlen(region->region) <= room) {
+            judge_append(others, " --without %s", region->region);
+        }
+    }
+    RUN(judge, IN(at), "", "protect%s --without %s", others, judge->region->region);
+}
+
 /* `protect` needs all other members, and would turn the majority on before it removes the lost one.
  * After the loss of several members, the cure therefore changes one member at a time. */
 static void advise_replacement(struct judge *judge, const struct group_summary *group,
@@ -94,7 +112,7 @@ static void advise_replacement(struct judge *judge, const struct group_summary *
         judge_advise_invitation(judge, "Provide a machine for a new region.", NULL);
     }
     if (group->is_from_protect && group->is_automatic && remainder.n_silent == 0) {
-        RUN(judge, IN(at), "", "protect --without %s", silent);
+        advise_protect(judge, at);
         return;
     }
     if (successor != NULL) {

@@ -146,11 +146,17 @@ static bool see_waiting(void *arg, const struct outbox_key *key, const Redoubt__
 
 static bool see_failed(void *arg, const struct outbox_key *key, const Redoubt__Outbox *entry) {
     struct look *look = arg;
+    Redoubt__Link *link = NULL;
 
     if (!see_entry(look, key, entry)) {
         return false;
     }
     look->sum.failed++;
+    if (view_link(look->view, key->account, key->name, look->region->region, &link) == OK &&
+        link != NULL && link_has_lost_change(link)) {
+        look->region->lost_changes++;
+    }
+    redoubt__link__free_unpacked(link, NULL);
     return true;
 }
 

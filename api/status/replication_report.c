@@ -12,6 +12,7 @@ static const struct json_member region_members[] = {
     {"paused", MEMBER_BOOL, AT(is_paused)},
     {"waiting", MEMBER_COUNT, AT(waiting)},
     {"failed", MEMBER_COUNT, AT(failed)},
+    {"lost_changes", MEMBER_POSITIVE, AT(lost_changes)},
     {"unconfirmed", MEMBER_FLAG, AT(is_unconfirmed)},
     {"lag_ms", MEMBER_KNOWN, AT(lag_ms)},
     {"outage", MEMBER_TEXT, AT(outage)},

@@ -24,10 +24,11 @@ struct replication_region {
     /* One of the two regions may have been restored to an earlier state, so the replicas are being
      * verified. No link is InSync meanwhile. */
     bool is_unconfirmed;
-    uint64_t waiting; /* secrets and removals that the region has not acknowledged yet */
-    uint64_t failed;  /* secrets whose replication has failed and needs an operator */
-    int64_t lag_ms;   /* the age of the oldest waiting change; 0 if none is waiting */
-    char outage[16];  /* "unreachable", "refused", "unable", or "" without an outage */
+    uint64_t waiting;      /* secrets and removals that the region has not acknowledged yet */
+    uint64_t failed;       /* secrets whose replication has failed and needs an operator */
+    uint64_t lost_changes; /* the failed replicas that have a change which this region has lost */
+    int64_t lag_ms;        /* the age of the oldest waiting change; 0 if none is waiting */
+    char outage[16];       /* "unreachable", "refused", "unable", or "" without an outage */
     int64_t outage_ms;
     int64_t retry_ms;
     char error[REPLICATION_ERROR + 1]; /* the last error; kept after the outage ends */

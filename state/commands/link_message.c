@@ -84,3 +84,8 @@ void group_failure_message(const char *name, const Redoubt__Link *link,
         link_failure_message(name, link, out);
     }
 }
+
+bool link_has_lost_change(const Redoubt__Link *link) {
+    return link->failure == REDOUBT__VERDICT__VERDICT_LOST_CHANGE ||
+           link->failure == REDOUBT__VERDICT__VERDICT_STALE;
+}

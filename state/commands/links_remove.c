@@ -4,6 +4,7 @@
 #include "state/commands/apply.h"
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_replicas.h"
+#include "state/commands/link_message.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/secret_ops.h"
@@ -38,11 +39,8 @@ void link_bury(struct txn *txn, const struct apply_context *context, const char 
     outbox_date(&entry, present, context->now_ms);
     entry.has_epoch_ms = link->has_epoch_ms;
     entry.epoch_ms = link->epoch_ms;
-    /* After these failures the replica may have changes that this region has lost. */
     entry.has_is_only_copy = entry.is_only_copy =
-        context->level >= LEVEL_OF_OVERWRITTEN &&
-        (link->failure == REDOUBT__VERDICT__VERDICT_LOST_CHANGE ||
-         link->failure == REDOUBT__VERDICT__VERDICT_STALE);
+        context->level >= LEVEL_OF_OVERWRITTEN && link_has_lost_change(link);
     txn_put_outbox(txn, link->region, account, secret->name, secret->suffix, &entry);
 }
 

@@ -53,6 +53,16 @@ def test_a_spare_region_replaces_the_lost_primary(start, options):
     write(cluster, SPARE)
 
 
+def test_a_peer_that_has_never_started_does_not_block_the_replacement_of_a_site():
+    absent = "sa-east-1"
+    with Cluster([*REGIONS, SPARE, absent]) as cluster:
+        groups.command(cluster.start(*REGIONS, SPARE), EAST, "protect", "--without", SPARE, "--without", absent)
+        cluster.kill(EUROPE)
+        time.sleep(8)
+        cure(cluster, "region_down", region=EUROPE, yes=False, leaves=["region_down"])
+        assert set(groups.states(cluster, EAST, "all")) == {EAST, WEST, SPARE}
+
+
 @pytest.mark.parametrize("options", [(), MAJORITY], ids=["acks 1", "majority"])
 @pytest.mark.parametrize("members", [REGIONS, (EAST, WEST)], ids=["three", "two"])
 def test_the_primary_stays_away(start, options, members):

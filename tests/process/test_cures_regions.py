@@ -100,6 +100,17 @@ def test_a_region_has_gone_back(two):
     assert [secret["Name"] for secret in two.client(WEST).list_secrets()["SecretList"]] == ["app/db"]
 
 
+@pytest.mark.parametrize("loss", ["change", "removal"])
+def test_a_replica_has_what_its_restored_primary_has_lost(two, loss):
+    def change():
+        write(two, EAST) if loss == "change" else remove_replica(two, EAST, WEST)
+        two.wait_idle()
+    restore_an_old_copy(two, EAST, change)
+    assert "app/db" in cure(two, "replication_failed", leaves=["replicas_differ"])
+    wait_in_sync(two.client(EAST), "app/db", [WEST])
+    assert two.client(WEST).get_secret_value(SecretId="app/db")["SecretString"] == "value"
+
+
 def test_replicas_are_not_compared():
     with Cluster([EAST, WEST]) as cluster:
         def compare_again(node):

@@ -320,7 +320,8 @@ static void test_answers_keep_their_members(void **state) {
          "links:[{account:s,acknowledged:n,error:s,lag_ms:n,message:s,name:s,region:s,retry_ms:n,"
          "revision:n,status:s}],more:b,region:s,regions:[{calls_today:n,error:s,error_ms:n,failed:"
          "n,"
-         "lag_ms:n,outage:s,outage_ms:n,paused:b,peer:b,region:s,removed:b,retry_ms:n,seen_ms:n,"
+         "lag_ms:n,lost_changes:n,outage:s,outage_ms:n,paused:b,peer:b,region:s,removed:b,retry_ms:"
+         "n,seen_ms:n,"
          "unconfirmed:b,unreadable:n,waiting:n}],unreadable:[{name:s,reason:s,region:s}]}",
          "{copies:[{name:s,status:s}],copies_failed:n,copies_waiting:n,"
          "links:[{acknowledged:n,name:s,revision:n,status:s}],more:b,region:s,regions:[{failed:n,"
