@@ -1,6 +1,7 @@
 #include "jobs/peers_file.h"
 
 #include "api/service_event.h"
+#include "api/serving/recovery.h"
 #include "base/folder.h"
 #include "base/log.h"
 #include "crypto/key_file.h"
@@ -19,6 +20,7 @@ enum { FILE_MAX = 2 * LIMIT_PEERS * LIMIT_PEER_ADDRESSES };
 struct saved_peer {
     char name[LIMIT_REGION_NAME + 1], addresses[LIMIT_PEER_ADDRESSES + 1];
     bool is_isolated, is_paused, is_removed;
+    uint64_t removals;
 };
 
 struct saved_peers {
@@ -31,7 +33,7 @@ struct saved_peers {
 static const struct json_member peer_members[] = {
     {"name", MEMBER_TEXT, NEEDED(name)},        {"addresses", MEMBER_TEXT, NEEDED(addresses)},
     {"isolated", MEMBER_FLAG, AT(is_isolated)}, {"paused", MEMBER_FLAG, AT(is_paused)},
-    {"removed", MEMBER_FLAG, AT(is_removed)},
+    {"removed", MEMBER_FLAG, AT(is_removed)},   {"removals", MEMBER_POSITIVE, AT(removals)},
 };
 static const struct json_struct peer_json = JSON_STRUCT(peer_members);
 #undef SELF
@@ -44,9 +46,24 @@ static const struct json_member file_members[] = {
 static const struct json_struct file_json = JSON_STRUCT(file_members);
 #undef SELF
 
-/* Returns true if the store lacks the change that `saved` describes. The file is ignored if the
- * store has its own addition or removal of that peer. An isolated peer is skipped if the region's
- * level cannot store the isolation, because the peer would become trusted. */
+/* The file may be older than the store, so the store's own addition or removal of a peer normally
+ * wins. After a restore, the number of removals shows that the file has a later change, such as the
+ * address of a witness that was replaced. */
+static bool is_later(const struct service *service, const struct saved_peer *saved,
+                     const Redoubt__Peer *stored) {
+    if (stored == NULL || (stored->addresses == NULL && !stored->removed)) {
+        return true;
+    }
+    const bool went_back = recovery_lock(service)->went_back;
+
+    recovery_unlock(service);
+    return went_back && (saved->removals > stored->removals ||
+                         (stored->removed && !saved->is_removed && saved->removals > 0 &&
+                          saved->removals == stored->removals));
+}
+
+/* Returns true if the store lacks the change that `saved` describes. An isolated peer is skipped if
+ * the region's level cannot store the isolation, because the peer would become trusted. */
 static bool is_missing(const struct service *service, const struct saved_peer *saved) {
     AUTO(peer_release) Redoubt__Peer *stored = NULL;
     struct view *view = view_new(service->engine);
@@ -55,15 +72,13 @@ static bool is_missing(const struct service *service, const struct saved_peer *s
                          view_peer(view, saved->name, &stored) == OK;
 
     view_free(view);
-    if (!is_read || (stored != NULL && (stored->addresses != NULL || stored->removed))) {
+    if (!is_read || !is_later(service, saved, stored)) {
         return false;
     }
-    const bool is_configured = peer_regions_can_call(service->regions, saved->name);
-
     if (saved->is_removed) {
-        return is_configured;
+        return peer_regions_can_call(service->regions, saved->name);
     }
-    return (!is_configured || saved->is_isolated) && !cloud_address_is(saved->addresses) &&
+    return !cloud_address_is(saved->addresses) &&
            (!saved->is_isolated || level >= LEVEL_OF_PEER_MARKS) &&
            (!peer_addresses_are_of_witness(saved->addresses) || level >= LEVEL_OF_WITNESSES);
 }
@@ -155,6 +170,7 @@ static void list_peer(void *arg, const struct peer_region *region) {
         memcpy(peer->name, region->name, sizeof(peer->name));
         (void)snprintf(peer->addresses, sizeof(peer->addresses), "%s", addresses);
         peer->is_removed = region->is_removed;
+        peer->removals = region->removals;
         peer->is_isolated = region->is_isolated;
         peer->is_paused = region->is_paused;
     }

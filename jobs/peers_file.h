@@ -13,7 +13,7 @@ struct peers_file {
     unsigned version; /* the peer_regions_version that the file has */
 };
 
-/* Adds the file's peers that the region has never had, once. Only a leader may call this function.
+/* Repeats the file's changes that the store lacks, once. Only a leader may call this function.
  * Returns false if it has to be called again. */
 bool peers_file_restore(struct peers_file *file, struct job *job, struct service *service);
 /* Writes the file if the peers have changed. The node's state must be current. */

@@ -304,6 +304,7 @@ static bool overlay_record(void *arg, const Redoubt__Peer *record) {
     entry->is_paused = record->has_paused && record->paused;
     entry->is_removed = record->has_removed && record->removed;
     entry->is_isolated = record->has_isolated && record->isolated;
+    entry->removals = record->removals;
     if (record->addresses != NULL) {
         entry->added = strdup(record->addresses);
         overlay->code = entry->added != NULL ? OK : ERR_NO_MEMORY;

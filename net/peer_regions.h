@@ -56,6 +56,7 @@ struct peer_region {
     bool is_removed;
     bool is_witness;         /* `all` has no WITNESS_PREFIX */
     bool is_isolated;        /* it has no part in this region's identities */
+    uint64_t removals;       /* how often an administrator has removed it */
     unsigned level;          /* as the region said last; 0: not known */
     uint64_t quiet_until_ms; /* see peer_regions_may_wait_for(); 0: the region answers */
     struct peer_probes probes;

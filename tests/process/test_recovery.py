@@ -16,6 +16,7 @@ from cluster import BINARY, REGIONS, Cluster, eventually
 from cure_tests import set_links, status
 from groups import EAST, EUROPE, WEST
 from runbook import join, new_token
+from settings import edit
 from test_group_automatic import NAME, log_lines, takeovers, write
 from test_group_home import OUTSIDE, create_group, deployment, rebuild, settle, take_snapshot
 from test_one_name import is_current, wait_current
@@ -220,6 +221,34 @@ def test_a_rebuilt_region_keeps_out_the_configured_peers_that_it_had_removed_or_
             restart(cluster, WEST)
             assert marks() == expected
             groups.command(cluster, WEST, "region", "add", EUROPE, *options[EUROPE])
+
+
+@pytest.mark.parametrize("loss", ["rebuild", "restore"])
+def test_a_peer_keeps_its_new_address_when_the_store_is_lost(loss):
+    """The configuration still has the former address, and so has the backup."""
+    def address():
+        return groups.command(cluster, WEST, "region", "list")["regions"][0]["addresses"]
+
+    with Cluster([EAST, WEST]) as cluster:
+        edit(cluster.config(WEST), backup={"target": cluster.folder / "backups"})
+        cluster.start().wait_idle()
+        former, add = address(), ("region", "add", EAST, "--ca-sha256", new_token(cluster, WEST)[1], "--address")
+        groups.command(cluster, WEST, *add, former)
+        groups.command(cluster, WEST, "backup", "create")
+        shutil.copytree(cluster.folder / "backups", cluster.folder / "kept")
+        groups.command(cluster, WEST, "region", "remove", EAST, "--force")
+        groups.command(cluster, WEST, *add, f"{former},127.0.0.1:1")
+        time.sleep(2)
+        if loss == "rebuild":
+            rebuild(cluster, WEST)
+        else:
+            cluster.kill(WEST)
+            for folder in (cluster.node_data(WEST) / "store", cluster.folder / "backups"):
+                shutil.rmtree(folder)
+            (cluster.folder / "kept").rename(cluster.folder / "backups")
+            groups.command(cluster, WEST, "backup", "restore")
+        restart(cluster, WEST)
+        assert address() == f"{former},127.0.0.1:1"
 
 
 # ---- ordinary starts ----
