@@ -2,7 +2,7 @@
 import concurrent.futures
 import time
 
-from facts import CANARY, VALUE_MARK, Secret, token
+from facts import CANARY, CONSTANT, VALUE_MARK, Secret, token
 
 # The first limit is from the manual, and the others are our own choice.
 WRITES_SECONDS = 10
@@ -156,18 +156,29 @@ def check_lag(world):
             world.report_loss(fact, state, f"{node} shows {state!r} instead of {fact.states[floor]!r}, and claims to be current")
 
 
+def serves_its_past(world, node, refusal):
+    """A region that has gone back to before the reader was created cannot know the reader until a member answers. The region must then say that
+    it is not current, let the reader's SDK retry, and answer the administrator from the state that it has."""
+    region = world.deployment.region_of(node)
+    if region not in world.before_reader or not (refusal.is_behind and refusal.is_unavailable):
+        return False
+    answer = world.client.but(via=node, region=region).call("GetSecretValue", timeout=3, SecretId=CONSTANT)
+    return answer.is_ok or answer.code == "ResourceNotFoundException"
+
+
 def check_serving(world, node):
     """Runs all the time. A node that goes on passing a health check must not go on failing an ordinary read."""
     balancer, began = world.balancer, time.monotonic()
     while node in balancer.nodes and node in balancer.ready and balancer.passes(node, "/readyz"):
-        answer = world.reader.but(via=node).call("GetSecretValue", timeout=3, SecretId=CANARY)
-        if answer.is_ok or not balancer.passes(node, "/readyz"):
+        faults = list(world.nemesis.active)  # a fault may end while the read waits
+        answer = world.reader.but(via=node).call("GetSecretValue", timeout=3, SecretId=CONSTANT)
+        if answer.is_ok or serves_its_past(world, node, answer) or not balancer.passes(node, "/readyz"):
             break
         if time.monotonic() - began > READY_SECONDS:
             region = world.deployment.region_of(node)
             present = {"passes-current": balancer.passes(node, "/readyz?current"), "unanswered": answer.is_unavailable,
                        "former-site": region in world.lost, "damaged-site": region in world.nemesis.damaged,
-                       **{f"own-{fault.kind}": True for fault in world.nemesis.active if node in fault.nodes}}
+                       **{f"own-{fault.kind}": True for fault in faults + world.nemesis.active if node in fault.nodes}}
             world.report("serves", f"{node} passes /readyz, but has failed every read for {READY_SECONDS} s: {answer}",
                          [word for word, is_true in present.items() if is_true])
             break

@@ -7,6 +7,7 @@ import time
 import uuid
 
 CANARY = "app/canary"  # users and roles show their access by reading this secret
+CONSTANT = "app/constant"  # nobody changes this secret, so no member has a reason to withhold it
 VALUE_MARK = "plaintext-"  # every value begins with this text, which no log may contain
 REFUSALS = {"AccessDeniedException", "UnrecognizedClientException", "InvalidSignatureException"}
 ALLOWED, REFUSED, MISSING, EXPIRED = "allowed", "refused", "missing", "expired"
@@ -133,4 +134,6 @@ class Access(Fact):
         answer = client.but(**self.credentials).call("GetSecretValue", SecretId=CANARY)
         if answer.code == "ExpiredTokenException":  # no world lasts as long as a session
             return EXPIRED, answer.region
+        if answer.is_behind and "cannot check the credentials" in answer.message and self.world.promised(self) == 0:
+            return REFUSED, answer.region  # the member may lack the credentials yet, so it must refuse them with an error that SDKs retry
         return None if answer.is_unavailable else REFUSED if answer.code in REFUSALS else ALLOWED, answer.region

@@ -46,8 +46,6 @@ KNOWN = [
           "serves secret-kept identity-kept token event status cure sdk", "lost-site-back at-former-site|!check-sdk", (1000669, 29)),
     Known("old-witness-votes", "A witness that was replaced and boots again is still accepted, and keeps its successor from counting.",
           "cure witness writes identity-writes key-calls", "old-witness-back", (1000669,)),
-    Known("outside-replica-fails", "A restored primary gets its writes back from its group, but a replica outside the group that has those writes "
-          "stays failed until somebody overwrites it.", "cure", "restore outside_replicas kind-replication_failed", (1011142, 1011174)),
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
           "secret-kept cure", "before-key keyed|kind-group_secrets_failed !wrong-state", (44, 64, 68)),
 ]

@@ -22,7 +22,7 @@ from access import AccessTable  # noqa: E402
 from aims import AIMS  # noqa: E402
 from client import Balancer, Client  # noqa: E402
 from deployment import Deployment  # noqa: E402
-from facts import CANARY, EXPIRED, REFUSED, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
+from facts import CANARY, CONSTANT, EXPIRED, REFUSED, VALUE_MARK, Abandoned, Secret, token  # noqa: E402
 from functions import Functions  # noqa: E402
 from health import RECOVERY_SECONDS  # noqa: E402
 from installation import Installation  # noqa: E402
@@ -50,6 +50,7 @@ class World:
         self.writes = []  # the name of each acknowledged new value, with the times at which its write began and ended
         self.last_key_time = self.calm_since = None
         self.lost, self.joined_at = set(), {}  # the regions that were lost for good; the time at which each later machine has joined
+        self.before_reader = set()  # the regions that were restored to a time at which the reader of the checks did not exist
         self.is_degraded = False  # the group has lost its majority for good, and promises less until the operator has protected it again
         self.trace(str(self.plan))
         self.functions = Functions().open(poll_interval=3600)
@@ -113,6 +114,8 @@ class World:
         self.circumstances.add(how)
         if any(moment < joined for other, joined in self.joined_at.items() if other != region):
             self.circumstances.add("before-new-site")
+        if how != "rebuild" and moment <= self.reader_time:
+            self.before_reader.add(region)
         if moment <= self.before_group:
             self.circumstances.add("before-group")
         if moment <= self.before_group and is_alone:
@@ -180,9 +183,11 @@ class World:
         else:
             deployment.create_group()
         reader = workloads.create_user(self, "reader")
-        reader.call("CreateSecret", Name=CANARY, SecretString=VALUE_MARK, ClientRequestToken=token())
+        for name in (CONSTANT, CANARY):
+            reader.call("CreateSecret", Name=name, SecretString=VALUE_MARK, ClientRequestToken=token())
         reader.call("iam:PutUserPolicy", UserName="reader", PolicyName="assume", PolicyDocument=workloads.policy("Allow", "sts:AssumeRole"))
         self.reader_credentials, self.reader = reader.credentials, self.client.but(**reader.credentials)
+        self.reader_time = time.monotonic() + 1  # a member may lag
         if "snapshot" in self.plan.faults:
             self.nemesis.take_snapshot()
         for name in self.plan.workloads:
@@ -203,6 +208,7 @@ class World:
             self.repair()
         elif is_fine and nemesis.is_whole() and checks.check_recovery(self):
             nemesis.damaged.clear()
+            self.before_reader.clear()
             self.calm_since = time.monotonic() if not nemesis.active else None
 
     def repair(self):
