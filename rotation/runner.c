@@ -280,14 +280,18 @@ static bool must_wait(const struct look *look) {
     return look->runner->paced_ms > 0;
 }
 
-/* A paused rotation stays due. It is given no worker, so that it does not delay the others. */
-static bool is_paused(const struct look *look, const struct due *due) {
+static bool secret_is(const struct look *look, const struct due *due,
+                      bool (*test)(const Redoubt__Secret *secret)) {
     Redoubt__Secret *secret = NULL;
     const bool ret = view_secret(look->records, due->account, due->name, &secret) == OK &&
-                     secret != NULL && rotation_is_paused(secret);
+                     secret != NULL && test(secret);
 
     redoubt__secret__free_unpacked(secret, NULL);
     return ret;
+}
+
+static bool is_under_way(const Redoubt__Secret *secret) {
+    return rotation_run(secret) != NULL;
 }
 
 /* Every member of a failover group has the rotations of its secrets, but only the primary runs
@@ -300,14 +304,17 @@ static bool is_ours(void *arg, const struct due *due) {
            group_lets_begin(&lookup);
 }
 
-/* What this node's clock says is not enough: it may be far ahead of the region's. False: the
- * rotation has to be looked at again. */
+/* A schedule waits for the region's time, because this node's clock may be far ahead. A rotation
+ * that was requested or has begun does not wait: after a clock was corrected, the region's time
+ * lags for up to two hours. Returns false if the rotation has to be checked again. */
 static bool try_to_begin(struct look *look, const struct due *due) {
     if (!may_begin(look, due) ||
-        !region_clock_reaches(look->runner->options.tools.clock, due->due_ms)) {
+        (!region_clock_reaches(look->runner->options.tools.clock, due->due_ms) &&
+         !secret_is(look, due, is_under_way))) {
         return false;
     }
-    if (is_paused(look, due) || !is_ours(look, due)) {
+    /* A paused rotation stays due. It is given no worker, so that it does not delay the others. */
+    if (secret_is(look, due, rotation_is_paused) || !is_ours(look, due)) {
         return true;
     }
     look->is_over = !give_place(free_place(look), due, look->now_ms);

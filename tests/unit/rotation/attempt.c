@@ -62,6 +62,15 @@ static void test_a_wrong_clock_begins_nothing(void **state) {
     expect_calls(ALL_STEPS);
 }
 
+/* This node's clock was behind and has been corrected, so the region's time lags. */
+static void test_a_requested_rotation_does_not_wait_for_the_regions_time(void **state) {
+    create("a");
+    fake.is_far = true;
+    rotate("a", "t1");
+    let_run();
+    expect_calls(ALL_STEPS);
+}
+
 /* testSecret alone, and its version is gone. */
 static void test_a_test_run(void **state) {
     Redoubt__Secret *secret;
@@ -290,6 +299,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_steps_in_order, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_schedule, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_wrong_clock_begins_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            test_a_requested_rotation_does_not_wait_for_the_regions_time, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_test_run, setup, teardown),
         cmocka_unit_test_setup_teardown(test_failures_are_tried_again, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_function_that_finishes_nothing, setup, teardown),
