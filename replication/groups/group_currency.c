@@ -152,8 +152,12 @@ static void follow(struct currency_watch *watch, const struct group_scene *scene
     }
 }
 
-static bool is_former_release(const struct group_sighting *primary) {
-    return primary->opinion != NULL ? !primary->opinion->has_misses_primary : primary->is_absent;
+/* A primary of any release looks absent until it has answered a probe about a new group. */
+static bool is_former_release(const struct group_scene *scene,
+                              const struct group_sighting *primary) {
+    return primary->opinion != NULL
+               ? !primary->opinion->has_misses_primary
+               : primary->is_absent && may_lack_opinion(scene, primary->region);
 }
 
 /* A primary of release 0.3.0 does not report its head, so its heartbeats have to do. They are the
@@ -212,7 +216,7 @@ struct group_verdict group_currency_evaluate(struct currency_watch *watch,
 
     if (watch->began_ms == 0) {
         watch->began_ms = scene->now_ms;
-    } else if (primary != NULL && is_former_release(primary)) {
+    } else if (primary != NULL && is_former_release(scene, primary)) {
         follow_heartbeats(watch, scene);
     }
     watch->complete_ms = scene->log->complete_ms;

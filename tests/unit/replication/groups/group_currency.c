@@ -52,6 +52,29 @@ static void test_the_only_voter_waits_for_another_member(void **state) {
     assert_true(is_current(&(struct group_sighting){.is_absent = true}));
 }
 
+/* The primary's last answer is from before the group was created. The heartbeats that stand in for
+ * the answers of release 0.3.0 would make this member miss the primary seconds after the others. */
+static void test_the_primary_of_a_new_automatic_group_is_no_former_release(void **state) {
+    char names[2][8] = {"a-a-1", "b-b-1"};
+    Redoubt__GroupConfig config = REDOUBT__GROUP_CONFIG__INIT;
+    Redoubt__GroupEpoch epoch = REDOUBT__GROUP_EPOCH__INIT;
+    Redoubt__Group group = REDOUBT__GROUP__INIT;
+    Redoubt__GroupOpinion own = REDOUBT__GROUP_OPINION__INIT;
+    Redoubt__GroupLog log = REDOUBT__GROUP_LOG__INIT;
+    struct group_scene scene = {
+        .region = names[1], .group = &group, .log = &log, .n_others = 1, .now_ms = NOW_MS};
+    struct currency_watch watch = {.began_ms = NOW_MS};
+
+    epoch.region = names[0];
+    config.is_automatic = group.has_copy = true;
+    group.config = &config;
+    group.epoch = group.promised = &epoch;
+    log.complete_ms = NOW_MS;
+    scene.others[0] = (struct group_sighting){.region = names[0], .is_absent = true};
+    assert_int_equal(group_currency_evaluate(&watch, &scene, &own).until_ms, 0);
+    assert_true(own.misses_primary);
+}
+
 /* The primary is lost just after it has answered, and its answer is delayed by two seconds. */
 static void test_a_late_answer_does_not_extend_a_failover(void **state) {
     char names[3][8] = {"a-a-1", "b-b-1", "c-c-1"};
@@ -93,6 +116,7 @@ int main(void) {
         cmocka_unit_test(test_a_group_of_one_member_is_current),
         cmocka_unit_test(test_the_only_voter_waits_for_another_member),
         cmocka_unit_test(test_a_late_answer_does_not_extend_a_failover),
+        cmocka_unit_test(test_the_primary_of_a_new_automatic_group_is_no_former_release),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
