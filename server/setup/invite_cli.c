@@ -165,6 +165,20 @@ static enum errc find_own_address(struct invite *invite, struct err *err) {
         "and [peer] address, and restart it");
 }
 
+/* The list of members comes from the leader, because this node may not have applied the removal of
+ * a node whose address is being invited again. */
+static enum errc read_nodes(struct invite *invite, struct server *server, struct err *err) {
+    AUTO(json_text_release) json_t *leader = NULL;
+    enum errc code = server_call(server, "ReadNode", NULL, &invite->status, err);
+
+    code = code == OK ? server_call(server, "ListNodes", NULL, &leader, err) : code;
+    if (code == OK &&
+        json_object_set(invite->status, "members", json_object_get(leader, "members")) != 0) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    return code;
+}
+
 /* Checks the request, and reads the state of the region. Changes nothing. */
 static enum errc check_request(struct invite *invite, struct err *err) {
     struct server *server = &invite->cli->server;
@@ -179,7 +193,7 @@ static enum errc check_request(struct invite *invite, struct err *err) {
     if (code == OK) {
         code = tls_fingerprint(invite->config->peer_ca, invite->common.fingerprint, err);
     }
-    code = code == OK ? server_call(server, "ReadNode", NULL, &invite->status, err) : code;
+    code = code == OK ? read_nodes(invite, server, err) : code;
     code = code == OK ? server_call(server, "ListRegions", NULL, &invite->regions, err) : code;
     code = code == OK ? find_own_address(invite, err) : code;
     code = code == OK ? root_credentials_load(invite->config, &invite->credentials, err) : code;

@@ -1,5 +1,6 @@
 """The cures of `redoubt status` for regions and their replicas."""
 import hashlib
+import math
 import re
 import ssl
 import threading
@@ -91,10 +92,15 @@ def test_a_peer_is_missing_from_the_configuration(two):
 
 
 def test_a_region_has_gone_back(two):
-    for source, target in ((EAST, WEST), (WEST, EAST)):
-        simulator.set_link(two.simulated_host(source), two.simulated_host(target), 0.1)
-    restore_an_old_copy(two, EAST, lambda: [write(two, EAST), replicate(two, "orphan"), wait_in_sync(two.client(EAST), "app/db", [WEST])])
-    cure(two, "replicas_unconfirmed", within=9, leaves=["replicas_differ", "replication_failed"])
+    """The verification is brief, so a disk that hangs holds it until `status` has reported it."""
+    def change():
+        write(two, EAST)
+        replicate(two, "orphan")
+        wait_in_sync(two.client(EAST), "app/db", [WEST])
+        simulator.set_disk(two.simulated_host(WEST), math.inf)
+    restore_an_old_copy(two, EAST, change)
+    cure(two, "replicas_unconfirmed", within=9, leaves=["replicas_differ", "replication_failed"],
+         wait=lambda *nodes: simulator.set_disk(two.simulated_host(WEST)))
     assert "orphan" in cure(two, "replicas_differ")
     assert two.client(WEST).get_secret_value(SecretId="app/db")["SecretString"] == "value"
     assert [secret["Name"] for secret in two.client(WEST).list_secrets()["SecretList"]] == ["app/db"]
