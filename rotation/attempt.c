@@ -106,8 +106,9 @@ static bool is_current(const struct run *run) {
 static void take_run(struct run *run) {
     const Redoubt__RotationRun *present = rotation_run(run->secret);
 
-    atomic_store(run->attempt->has_begun, true);
     (void)snprintf(run->token, sizeof(run->token), "%s", present->token);
+    memcpy(run->attempt->token, run->token, sizeof(run->token));
+    atomic_store(run->attempt->has_begun, true);
     run->is_test = present->is_test;
 }
 

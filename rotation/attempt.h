@@ -44,8 +44,10 @@ struct rotation_attempt {
     const char *name;
     int64_t now_ms;                  /* the rotation is due at this time */
     const atomic_bool *is_cancelled; /* from then on it leaves as soon as it can, and quietly */
-    atomic_bool *has_begun;          /* set when the secret has a run, which began at `now_ms` or
-                                        before: when that has ended, the attempt may be cancelled */
+    atomic_bool *has_begun;          /* set when the secret has a run: when that has ended, the
+                                        attempt may be cancelled */
+    char *token;                     /* gets that run's token, before `has_begun` is set. It has
+                                        room for LIMIT_TOKEN characters */
     uint64_t *commit_ms;             /* set to how long its last command took, where it had one */
 };
 

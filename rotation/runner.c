@@ -35,6 +35,7 @@ struct place {
     int64_t now_ms;
     char account[LIMIT_ACCOUNT + 1];
     char name[LIMIT_NAME + 1];
+    char token[LIMIT_TOKEN + 1]; /* valid once `has_begun` is set */
 };
 
 struct runner {
@@ -90,6 +91,7 @@ static void *run_place(void *arg) {
                                              .now_ms = place->now_ms,
                                              .is_cancelled = &place->is_cancelled,
                                              .has_begun = &place->has_begun,
+                                             .token = place->token,
                                              .commit_ms = &place->commit_ms};
     bool is_settled = rotation_attempt(&attempt);
 
@@ -199,7 +201,7 @@ static bool is_obsolete(const struct place *place, const struct view *view,
         return false;
     }
     run = secret != NULL ? rotation_run(secret) : NULL;
-    ret = run == NULL || run->began_ms > place->now_ms || rotation_is_paused(secret) ||
+    ret = run == NULL || strcmp(run->token, place->token) != 0 || rotation_is_paused(secret) ||
           (view_group_in(view, groups, place->account, place->name, &lookup) == OK &&
            !group_lets_step(&lookup));
     redoubt__secret__free_unpacked(secret, NULL);

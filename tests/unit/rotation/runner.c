@@ -194,6 +194,30 @@ static void test_a_function_that_hangs(void **state) {
     expect_current("a", "t2");
 }
 
+/* The second attempt has an earlier date than the beginning of its rotation. */
+static void test_a_clock_that_went_back_cancels_no_step(void **state) {
+    create("a");
+    rotate("a", "t1");
+    fake.at = ROTATION_CREATE;
+    fake.failures = 1;
+    fake.is_slow = true;
+    wait_places(1);
+    wait_at_work(1);
+    time_passes(-10 * RETRY_MS);
+    fake.is_slow = false;
+    let_run();
+    expect_calls("createSecret");
+    time_passes(2 * RETRY_MS);
+    fake.is_slow = true;
+    for (int i = 0; i < 300; i++) { /* the runner checks its attempts every 100 ms */
+        wait_places(1);
+        (void)poll(NULL, 0, 1);
+    }
+    fake.is_slow = false;
+    let_run();
+    expect_calls("createSecret setSecret testSecret finishSecret");
+}
+
 /* What others see to, and has not been done yet, is older and comes first in the index. */
 static void test_what_waits_for_others_hides_nothing(void **state) {
     for (int i = 0; i <= LIMIT_ROTATION_LOOK; i++) {
@@ -669,6 +693,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_nobody_hides_the_others, setup, teardown),
         cmocka_unit_test_setup_teardown(test_two_do_not_hide_a_third, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_function_that_hangs, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_clock_that_went_back_cancels_no_step, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_what_waits_for_others_hides_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_none_at_all, setup, teardown),
         cmocka_unit_test_setup_teardown(test_what_is_late_is_counted, setup, teardown),
