@@ -63,13 +63,25 @@ static bool awaits_own_lease(const struct request *request, const struct obstacl
            identity_home_find(request->service, &home) == OK && home.region[0] == '\0';
 }
 
+/* Returns the reason why this node may lack a valid access key, or NULL. */
+static const struct obstacle *find_doubt(const struct service *service) {
+    const struct obstacle *obstacle =
+        service->identity_home != NULL
+            ? serving_verdict(service, NULL, DOUBTS_CALLERS | LACKS_IDENTITIES)
+            : NULL;
+    struct node_status status;
+
+    if (obstacle != NULL) {
+        return obstacle;
+    }
+    node_status(service->node, &status);
+    return serving_verdict(service, &status, MISSES_WRITES);
+}
+
 enum step_result request_refuse_caller(struct request *request, enum errc code,
                                        const char *access_key_id) {
     const struct service *service = request->service;
-    const struct obstacle *obstacle =
-        code == ERR_UNRECOGNIZED_CLIENT && service->identity_home != NULL
-            ? serving_verdict(service, NULL, DOUBTS_CALLERS | LACKS_IDENTITIES)
-            : NULL;
+    const struct obstacle *obstacle = code == ERR_UNRECOGNIZED_CLIENT ? find_doubt(service) : NULL;
 
     if (access_key_id != NULL &&
         (obstacle == NULL || signer_is_revoked(service->engine, access_key_id))) {

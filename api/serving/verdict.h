@@ -22,6 +22,8 @@ enum serving_effect {
     DOUBTS_CALLERS = 1 << 8,   /* an unknown access key gets an error that SDKs retry */
     LACKS_IDENTITIES = 1 << 9, /* so does every caller that is not in the credentials file */
     LACKS_SETTINGS = 1 << 10,  /* the node keeps its cached copy of the stored settings */
+    MISSES_WRITES = 1 << 11,   /* the node may lack what its own region has acknowledged, so an
+                                  unknown access key gets an error that SDKs retry */
 
     FAILS_CURRENT = FAILS_READY | LAGS, /* /readyz?current fails */
 };
@@ -56,8 +58,8 @@ static inline __attribute__((always_inline)) uint64_t serving_reasons_with(unsig
 }
 
 /* Returns the first of the `wanted` reasons that holds, or NULL. The result is static. Without
- * `status`, the function leaves out the Raft group and the vitals. They only fail health checks,
- * and are too costly for every request. */
+ * `status`, the function leaves out the Raft group and the vitals. They are too costly for every
+ * request, and concern only health checks and unknown access keys. */
 const struct obstacle *serving_find(const struct service *service, const struct node_status *status,
                                     uint64_t wanted);
 #define serving_verdict(service, status, effects)                                                  \

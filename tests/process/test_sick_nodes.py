@@ -155,6 +155,20 @@ def test_a_follower_that_cannot_reach_its_leader_is_not_ready(region):
         set_links([])
 
 
+def test_a_node_that_has_fallen_behind_lets_sdks_retry_an_unknown_access_key(region):
+    """The other nodes may have acknowledged the key."""
+    def call():
+        return wire.call(region, "ListSecrets", signer=wire.Signer(region, access_key="AKIA" + "A" * 16), region=MUTE)
+    leader = f"{EAST}/0"
+    region.node_command(leader, "transfer", region.node_id(leader))
+    eventually(lambda: call().code == "UnrecognizedClientException", what="the refusal of a healthy node")
+    with delayed(region, [MUTE], HANG):
+        assert wire.call(region, "CreateSecret", {"Name": "missed", "ClientRequestToken": "t" * 32}, region=leader).status == 200
+        wait_unready(region, MUTE, "disk does not finish")
+        answer = call()
+        assert answer.status == 503 and "cannot check the credentials" in answer.text
+
+
 def test_a_lost_quorum_does_not_end_liveness(region):
     last, *others = region.nodes_of()
     for node in others:
