@@ -129,16 +129,26 @@ class KeyedSecret:
 
     def __init__(self, world):
         self.world, self.keys = world, {}
+        self.history = []  # the time of each change of a key, its region, and whether it is enabled from then on
         for region in world.deployment.regions:
             client = world.client.but(region=region)
             self.keys[region] = client.must("kms:CreateKey")["KeyMetadata"]["Arn"]
             client.must("kms:CreateAlias", AliasName="alias/aimed", TargetKeyId=self.keys[region])
-        world.last_key_time = time.monotonic()
+        world.last_key_time, world.keyed_secret = time.monotonic(), self
         self.secret = new_secret(world, "keyed", KmsKeyId="alias/aimed")
         self.secret.is_keyed, self.secret.is_read_at_once = True, False  # a site with a disabled key rightly refuses a read
 
     def set_key(self, region, is_enabled):
         self.world.client.but(region=region, via=region).must("kms:EnableKey" if is_enabled else "kms:DisableKey", KeyId=self.keys[region])
+        self.history.append((time.monotonic(), region, is_enabled))
+
+    def note_going_back(self, region, moment):
+        """A site that goes back to a time at which its key was disabled has a fault, until somebody enables the key again."""
+        is_enabled = [True, *(state for at, where, state in self.history if where == region and at <= moment)][-1]
+        self.history.append((time.monotonic(), region, is_enabled))
+        if not is_enabled:
+            self.world.nemesis.begin(Fault("key", f"the key of {region} is disabled", nodes={region}, holds_machine=True,
+                                           undo=lambda: self.set_key(region, True)))
 
 
 @aim("RECEIPT_FAILS_NAME RECEIPT_AWAITS_NAME", is_installed=False, takes_keys=False, delay=0.04)
@@ -168,8 +178,6 @@ def go_back_to_a_disabled_key(world, primary, second, third):
     rest(world, 3, 6)
     world.nemesis.snapshot(world.nemesis.snapshots[-1])
     world.nemesis.release(primary)
-    world.nemesis.begin(Fault("key", f"the key of {primary} is disabled", nodes={primary}, holds_machine=True,
-                              undo=lambda: keyed.set_key(primary, True)))
     rest(world, 3, 6)
 
 

@@ -104,9 +104,8 @@ def check_recovery(world):
 
     A client's reads cannot show this, because the witness serves no client, and a member forwards the reads of secrets that it lacks."""
     def lagging():
-        return {region for group in groups for region in deployment.lagging_members(node, group)}
+        return {region for group in (deployment.group, "@identities") for region in deployment.lagging_members(node, group)}
     deployment, deadline = world.deployment, time.monotonic() + RETURN_SECONDS
-    groups = (deployment.group, "@identities") if world.plan.mode == "automatic" else (deployment.group,)
     if not deployment.witness and not world.nemesis.damaged:
         return True
     if world.nemesis.impaired_nodes():

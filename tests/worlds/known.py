@@ -45,7 +45,7 @@ KNOWN = [
           "acknowledges new secrets that the group never gets.",
           "serves secret-kept identity-kept token event status cure sdk", "lost-site-back at-former-site|!check-sdk", (1000669, 29)),
     Known("old-witness-votes", "A witness that was replaced and boots again is still accepted, and keeps its successor from counting.",
-          "cure witness writes identity-writes key-calls", "old-witness-back", (1030123,)),
+          "cure witness writes identity-writes key-calls", "old-witness-back", (1050051, 1050201)),
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
           "secret-kept cure", "before-key keyed|kind-group_secrets_failed !wrong-state", (64, 1040012, 1040020)),
 ]

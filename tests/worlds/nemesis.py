@@ -60,7 +60,8 @@ class Nemesis(Health):
                 return
 
     def heal(self):
-        self.end_all(lambda fault: True)
+        while self.end_all(lambda fault: True):
+            pass  # the end of a restore can bring a disabled key back
 
     def begin(self, fault):
         self.world.trace(f"FAULT {fault.text}")

@@ -48,7 +48,7 @@ class World:
         self.plan = plan.choose(seed, self.nemesis_rng)
         self.lines, self.violations, self.facts, self.circumstances = [], [], [], {self.plan.mode, *["witness"] * bool(self.plan.witness)}
         self.writes = []  # the name of each acknowledged new value, with the times at which its write began and ended
-        self.last_key_time = self.calm_since = None
+        self.last_key_time = self.calm_since = self.keyed_secret = None
         self.lost, self.joined_at = set(), {}  # the regions that were lost for good; the time at which each later machine has joined
         self.before_reader = set()  # the regions that were restored to a time at which the reader of the checks did not exist
         self.is_degraded = False  # the group has lost its majority for good, and promises less until the operator has protected it again
@@ -122,6 +122,8 @@ class World:
             self.circumstances.add("started-alone")
         if self.last_key_time is not None and moment <= self.last_key_time:
             self.circumstances.add("before-key")
+        if self.keyed_secret:
+            self.keyed_secret.note_going_back(region, moment)
 
     def is_calm_since(self, moment):
         return self.calm_since is not None and self.calm_since <= moment
