@@ -305,6 +305,9 @@ static void judge_vitals(struct judge *judge, const struct overview_node *node) 
         REPORT(judge, PROBLEM_NODE_STUCK, "The node is stuck: %s.", checks->not_ready);
         judge->draft.is_urgent = node->is_voter && judge->working <= judge->voters / 2;
         explain_quorum(judge, node);
+        if (node->is_leader) {
+            judge_explain_effects(judge);
+        }
         ADVISE(judge, REPAIR_DISK, "Check the node's disk. If the disk works, restart the node.");
     } else if (checks->is_disk_slow) {
         REPORT(judge, PROBLEM_DISK_SLOW, "The node's disk takes more than a second for each sync.");

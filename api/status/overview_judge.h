@@ -76,7 +76,8 @@ const struct overview_region *judge_find_region(const struct overview *overview,
 bool judge_has_sealed_leader(const struct overview_region *region);
 /* Returns true if judge_doubts reports the region as recovering. Only its leader decides that. */
 bool judge_is_recovering(const struct overview_region *region);
-/* Returns true if the region is down, has no leader, or has a sealed leader. Accepts NULL. */
+/* Returns true if the region is down, has no leader, or has a sealed or stuck leader. Accepts NULL.
+ */
 bool judge_is_out_of_service(const struct overview_region *region);
 /* Call this after reporting that the region is out of service. Appends the consequences for its
  * peers to the description of that problem. */
@@ -108,7 +109,8 @@ void judge_last_takeover(struct judge *judge, const struct group_summary *group)
 
 void judge_restarts(struct judge *judge, const struct group_summary *group);
 /* Returns true if `a` is the better of two reports of one group. */
-bool judge_knows_more(const struct group_summary *a, const struct group_summary *b);
+bool judge_knows_more(const struct overview_region *a_at, const struct group_summary *a,
+                      const struct overview_region *b_at, const struct group_summary *b);
 
 /* Returns the best report of the identities' group, or NULL if no region is a member. */
 const struct group_summary *judge_find_identities(const struct overview *overview);

@@ -21,30 +21,35 @@ const struct group_summary *judge_find_group(const struct overview_region *regio
 
 /* Ranks the members' reports of one epoch. `status` uses the highest report, and proposes its
  * region for a failover. The primary ranks first, then the followers that reach it, then the other
- * followers. Among the last, a follower that is still copying the group ranks lowest. */
-static int rank_of(const struct group_summary *report) {
-    return !group_summary_is(report, GROUP_IS_FOLLOWER) ? 3
-           : report->is_writable                        ? 2
-           : report->is_joining                         ? 0
-                                                        : 1;
+ * followers. Among the last, a follower that is still copying the group ranks lower. A region that
+ * is out of service ranks lowest, because it takes the working members for silent. */
+static int rank_of(const struct overview_region *region, const struct group_summary *report) {
+    return judge_is_out_of_service(region)                ? -1
+           : !group_summary_is(report, GROUP_IS_FOLLOWER) ? 3
+           : report->is_writable                          ? 2
+           : report->is_joining                           ? 0
+                                                          : 1;
 }
 
 /* Epochs are ordered by their time first: the later of two failovers may have the lower number. */
-bool judge_knows_more(const struct group_summary *a, const struct group_summary *b) {
+bool judge_knows_more(const struct overview_region *a_at, const struct group_summary *a,
+                      const struct overview_region *b_at, const struct group_summary *b) {
     if (a->began_ms != b->began_ms) {
         return a->began_ms > b->began_ms;
     }
-    return a->epoch != b->epoch ? a->epoch > b->epoch : rank_of(a) > rank_of(b);
+    return a->epoch != b->epoch ? a->epoch > b->epoch : rank_of(a_at, a) > rank_of(b_at, b);
 }
 
 const struct group_summary *overview_group_source(const struct overview *overview,
                                                   const struct group_summary *group) {
+    const struct overview_region *best_at = NULL;
     const struct group_summary *best = NULL;
 
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct group_summary *report = judge_find_group(&overview->regions[i], group);
         if (report != NULL && !overview->regions[i].is_witness &&
-            (best == NULL || judge_knows_more(report, best))) {
+            (best == NULL || judge_knows_more(&overview->regions[i], report, best_at, best))) {
+            best_at = &overview->regions[i];
             best = report;
         }
     }

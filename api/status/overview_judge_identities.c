@@ -9,13 +9,16 @@
 #include <string.h>
 
 const struct group_summary *judge_find_identities(const struct overview *overview) {
+    const struct overview_region *best_at = NULL;
     const struct group_summary *best = NULL;
 
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct identities_summary *report = &overview->regions[i].checks.identities;
 
         if (report->is_grouped && !overview->regions[i].is_witness &&
-            (best == NULL || judge_knows_more(&report->group, best))) {
+            (best == NULL ||
+             judge_knows_more(&overview->regions[i], &report->group, best_at, best))) {
+            best_at = &overview->regions[i];
             best = &report->group;
         }
     }

@@ -47,12 +47,22 @@ bool judge_has_sealed_leader(const struct overview_region *region) {
     return false;
 }
 
+static bool has_stuck_leader(const struct overview_region *region) {
+    for (size_t i = 0; i < region->n_nodes; i++) {
+        if (region->nodes[i].is_leader && region->nodes[i].checks.is_stuck) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool judge_is_out_of_service(const struct overview_region *region) {
     if (region == NULL) {
         return false;
     }
-    return region->answers ? region->leader == 0 || judge_has_sealed_leader(region)
-                           : !region->is_running && region->reached_by[0] == '\0';
+    return region->answers
+               ? region->leader == 0 || judge_has_sealed_leader(region) || has_stuck_leader(region)
+               : !region->is_running && region->reached_by[0] == '\0';
 }
 
 static bool has_stale_identities(const struct overview_checks *checks) {

@@ -11,6 +11,7 @@ import groups
 import wire
 from clock import Clock
 from cluster import Cluster, eventually
+from cure_tests import cure
 from groups import EAST, WEST
 from runbook import Load, status
 from settings import edit
@@ -249,6 +250,18 @@ def test_a_group_goes_on_when_the_syncs_of_its_primary_hang(nodes):
             with within(10, "the pause of writes"):
                 eventually(lambda: put(cluster, WEST, "app/db"), what="a write")
             assert (groups.show(cluster, WEST)["primary"] == EAST) == (nodes == 3)
+
+
+def test_status_advises_a_failover_when_the_only_node_of_a_manual_primary_hangs():
+    """The stuck primary takes the other members for silent, so its own report would advise giving up the majority."""
+    with Cluster() as cluster:
+        start_on_slow_disks(cluster)
+        groups.create(cluster.wait_idle(), options=("--acks", "majority"))
+        cluster.client(EAST).create_secret(Name="app/db", SecretString="x")
+        with delayed(cluster, [EAST], HANG):
+            wait_unready(cluster, EAST, "disk does not finish")
+            cure(cluster, "group_no_primary", at=WEST, yes=False, leaves=["node_stuck", "identities_unwritable", "group_primaries_disagree"])
+            eventually(lambda: put(cluster, WEST, "app/db"), what="a write")
 
 
 def test_a_paused_node_does_not_hold_up_replication():

@@ -40,23 +40,28 @@ interface RegionReport {
   witness?: boolean;
   answers: boolean;
   leader?: string;
+  nodes?: { leader: boolean; sealed: boolean; checks?: { stuck?: boolean } }[];
   failover_groups?: GroupReport[];
 }
 
+const isOutOfService = ({ answers, leader, nodes = [] }: RegionReport): boolean =>
+  !answers || leader === undefined || nodes.some((node) => node.leader && (node.sealed || node.checks?.stuck === true));
 const rankOf = (group: GroupReport) => (group.role !== "follower" ? 2 : group.writable ? 1 : 0);
-const compareReports = (a: GroupReport, b: GroupReport) =>
-  (a.epoch_began_ms ?? 0) - (b.epoch_began_ms ?? 0) || (a.epoch ?? 0) - (b.epoch ?? 0) || rankOf(a) - rankOf(b);
+const compareEpochs = (a: GroupReport, b: GroupReport) => (a.epoch_began_ms ?? 0) - (b.epoch_began_ms ?? 0) || (a.epoch ?? 0) - (b.epoch ?? 0);
 
-/** Returns one report for each group: the report with the highest epoch, preferably by the primary. */
+/** Returns one report for each group: the report with the highest epoch, preferably by a working primary. */
 export function groupsOf(regions: readonly RegionReport[]): GroupReport[] {
-  const reports = regions.flatMap((region) => region.failover_groups ?? []).filter((group) => !["leaving", "left"].includes(group.role));
-  const byId = new Map(reports.sort(compareReports).map((group) => [group.id ?? group.name, group]));
+  const reports = regions
+    .flatMap((region) => (region.failover_groups ?? []).map((group) => ({ group, rank: isOutOfService(region) ? -1 : rankOf(group) })))
+    .filter(({ group }) => !["leaving", "left"].includes(group.role))
+    .sort((a, b) => compareEpochs(a.group, b.group) || a.rank - b.rank);
+  const byId = new Map(reports.map(({ group }) => [group.id ?? group.name, group]));
   return [...byId.values()].sort((a, b) => a.name.localeCompare(b.name));
 }
 
 /** A member's report lags behind the loss of another region by some seconds, so that region's own status counts too. */
 const isDown = (name: string | undefined, regions: readonly RegionReport[]): boolean =>
-  regions.some((region) => region.region === name && (!region.answers || region.leader === undefined));
+  regions.some((region) => region.region === name && isOutOfService(region));
 
 function reportedState(member: MemberReport, regions: readonly RegionReport[]): State {
   if (member.refusal !== undefined) {

@@ -16,7 +16,7 @@ export interface Node {
   installing: boolean;
   version?: string;
   disk_free?: number;
-  checks?: { not_ready?: string };
+  checks?: { not_ready?: string; stuck?: boolean };
 }
 
 /** A region's replication to another region, apart from failover groups. */

@@ -61,6 +61,18 @@ test("a user with only ReadStatus sees nodes, links and the primary", async (t) 
   await assertNoDenials(t.regions, user);
 });
 
+test("a primary whose leader is stuck takes no writes, whatever it reports", async (t) => {
+  const page = await t.signIn();
+  await showInvented(page, [EAST, WEST], ({ regions: [east, west] }) => {
+    const group = { name: "apps", primary: EAST, epoch: 1, acks: "majority", has_majority: true };
+    east.failover_groups = [{ ...group, role: "primary", writable: true }];
+    west.failover_groups = [{ ...group, role: "follower", writable: true }];
+    east.nodes[0].checks = { stuck: true, not_ready: "a write to this node's disk does not finish" };
+  });
+  await page.getByText("No writes", { exact: true }).first().waitFor();
+  assert.equal(await page.getByText("Takes writes", { exact: true }).count(), 0);
+});
+
 test("the cost of losing a site leads to the secrets at risk", async (t) => {
   const page = await t.signIn();
   await showInvented(page, [EU, EAST], (status) => {
