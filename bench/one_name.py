@@ -9,19 +9,23 @@ that three further clients use is deactivated. A program under `redoubt run --wa
 The reference is the rate of the same clients before the fault. REDOUBT_BINARY names another program than build/redoubt."""
 import argparse
 import itertools
+import pathlib
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable
 from typing import Any
 
-from deployment import AWAY, OTHER, PRIMARY, REGIONS, ROOT, begin, eventually
-import current_sdk  # deployment has put its folder on the path
-
+ROOT = pathlib.Path(__file__).resolve().parents[1]
 subprocess.run([ROOT / "scripts" / "deps", "build", "haproxy", "python3-pytest", "python3-venv"], check=True)
-current_sdk.use()
+sys.path.insert(0, str(ROOT / "tests" / "process"))
+import current_sdk  # noqa: E402
+
+current_sdk.use()  # the modules below import boto3
 
 import botocore.exceptions  # noqa: E402
+from deployment import AWAY, OTHER, PRIMARY, REGIONS, begin, eventually  # noqa: E402
 from test_balancers import balanced  # noqa: E402
 from test_group_automatic import NAME  # noqa: E402
 from test_one_name import environment, program  # noqa: E402
