@@ -128,18 +128,12 @@ class Access(Fact):
         self.states.append(ALLOWED)
         self.acknowledged = 1
 
-    def may_be_unknown(self):
-        """Returns true if a member need not have the credentials yet. Without --automatic, a fault can also leave the identities without a
-        home, and a member that was restored meanwhile has no record of a deleted key."""
-        promised, may_lack_home = self.world.promised(self), self.world.plan.mode != "automatic" and self.world.nemesis.active
-        return promised == 0 or (may_lack_home and self.states[promised] == REFUSED)
-
     def observe(self, client):
         if self.credentials is None:
             return REFUSED, None
         answer = client.but(**self.credentials).call("GetSecretValue", SecretId=CANARY)
         if answer.code == "ExpiredTokenException":  # no world lasts as long as a session
             return EXPIRED, answer.region
-        if answer.is_behind and "cannot check the credentials" in answer.message and self.may_be_unknown():
-            return REFUSED, answer.region  # the member cannot tell whether the credentials are new, so it must let SDKs retry
+        if answer.is_behind and "cannot check the credentials" in answer.message and self.world.promised(self) == 0:
+            return REFUSED, answer.region  # the member may lack the credentials yet, so it must refuse them with an error that SDKs retry
         return None if answer.is_unavailable else REFUSED if answer.code in REFUSALS else ALLOWED, answer.region
