@@ -26,9 +26,6 @@ KNOWN = [
     Known("wrong-clock-passes", "A region of one node that hears fewer than two other places passes its health checks while its clock makes it "
           "refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
-    Known("deleted-key-is-retried", "Without --automatic, a restored member answers a deleted access key with a 503 instead of a final refusal, "
-          "for as long as the home of the identities is away.",
-          "identity-kept", "!automatic snapshot|restore|rebuild impaired unanswered refusal-promised", (50120,)),
 
     # `protect` on an account that is in use
     Known("protect-changes-access", "`protect` lets callers read what they could not read, and locks others out.",
