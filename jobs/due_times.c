@@ -8,6 +8,7 @@
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "storage/kms.h"
+#include "storage/related_keys.h"
 #include "storage/rotation.h"
 
 enum { WINDOW_MAX_MS = 24 * 60 * 60 * 1000 }; /* no rotation window is longer than its day */
@@ -83,10 +84,12 @@ static bool note_key(void *arg, const char *account, const Redoubt__Key *key) {
     int64_t rotation_ms;
 
     (void)account;
-    if (key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION) {
-        note_time(arg, key->deletion_ms);
-    } else if (key->state == REDOUBT__KEY_STATE__KEY_ENABLED &&
-               kms_next_rotation(key, &rotation_ms)) {
+    for (size_t i = 0; i < key_count_parts(key); i++) {
+        if (key_part_at(key, i)->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION) {
+            note_time(arg, key_part_at(key, i)->deletion_ms);
+        }
+    }
+    if (key_is_enabled_somewhere(key) && kms_next_rotation(key, &rotation_ms)) {
         note_time(arg, rotation_ms);
     }
     return true;

@@ -9,6 +9,7 @@
 #include "storage/groups/owned_keys.h"
 #include "storage/kms.h"
 #include "storage/kms_regions.h"
+#include "storage/related_keys.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -115,7 +116,7 @@ static struct proposal *redate_key(struct scan_state *scan, const Redoubt__Key *
     Redoubt__KeyPut put = REDOUBT__KEY_PUT__INIT;
 
     if ((group != NULL && group_role(group, site.region, NULL) != GROUP_PRIMARY) ||
-        (key->multi_region != NULL && !kms_is_primary(key, site.region))) {
+        (key_is_exchanged(key) && !kms_is_primary(key, site.region))) {
         return NULL;
     }
     if (key->is_customers) {

@@ -4,19 +4,29 @@
 #include "storage/groups/group_quorum.h"
 #include "storage/groups/owned_keys.h"
 #include "storage/kms.h"
+#include "storage/related_keys.h"
 
 #include <stdio.h>
 
-static bool is_over(const Redoubt__Key *key, int64_t now_ms) {
-    return key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION && key->deletion_ms <= now_ms;
+/* Returns the key, or one of its related keys, if its waiting period is over. */
+static const Redoubt__Key *find_over(const Redoubt__Key *key, int64_t now_ms) {
+    for (size_t i = 0; i < key_count_parts(key); i++) {
+        const Redoubt__Key *part = key_part_at(key, i);
+
+        if (part->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION &&
+            part->deletion_ms <= now_ms) {
+            return part;
+        }
+    }
+    return NULL;
 }
 
-/* A disabled key is not rotated; when it is enabled again it is due at once. Multi-Region keys are
- * rotated by jobs/key_syncer.c. */
+/* A disabled key is not rotated; when it is enabled again it is due at once. Multi-Region keys
+ * outside a group are rotated by jobs/key_syncer.c. */
 static bool is_old(const Redoubt__Key *key, int64_t now_ms) {
     int64_t next_ms;
 
-    return key->multi_region == NULL && key->state == REDOUBT__KEY_STATE__KEY_ENABLED &&
+    return !key_is_exchanged(key) && key_is_enabled_somewhere(key) &&
            kms_awaited_version(key) == NULL && kms_next_rotation(key, &next_ms) &&
            next_ms <= now_ms;
 }
@@ -64,7 +74,7 @@ static bool look_at_key(void *arg, const char *account, const Redoubt__Key *key)
     if (group != NULL && may_complete) {
         search->code = is_stored_widely(search->view, group, key, &may_complete);
     }
-    if (may_complete || is_over(key, search->now_ms) || is_old(key, search->now_ms)) {
+    if (may_complete || find_over(key, search->now_ms) != NULL || is_old(key, search->now_ms)) {
         struct key_task *task = &found->items[found->n++];
         (void)snprintf(task->account, sizeof(task->account), "%s", account);
         (void)snprintf(task->key_id, sizeof(task->key_id), "%s", key->id);
@@ -85,12 +95,14 @@ enum errc key_jobs_find(const struct view *view, int64_t now_ms, struct key_task
 
 static struct proposal *propose_purge(const struct key_task *task, const Redoubt__Key *key,
                                       int64_t now_ms) {
+    const Redoubt__Key *part = find_over(key, now_ms);
     Redoubt__KeyPurge purge = REDOUBT__KEY_PURGE__INIT;
 
     purge.account = (char *)(uintptr_t)task->account;
     purge.key_id = key->id;
     purge.has_deletion_ms = true;
-    purge.deletion_ms = key->deletion_ms;
+    purge.deletion_ms = part->deletion_ms;
+    purge.region = part->region;
     purge.has_now_ms = true;
     purge.now_ms = now_ms;
     return proposal_new(COMMAND_KEY_PURGE, &purge.base);
@@ -130,7 +142,7 @@ struct proposal *key_jobs_propose(const struct view *view, struct keyring *keyri
 
     if (code != OK) {
         LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
-    } else if (key != NULL && is_over(key, now_ms)) {
+    } else if (key != NULL && find_over(key, now_ms) != NULL) {
         proposal = propose_purge(task, key, now_ms);
     } else if (key != NULL && (is_old(key, now_ms) || kms_awaited_version(key) != NULL)) {
         proposal = propose_rotation(keyring, world, task, key, now_ms);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "net/test_controls.h"
+#include "storage/related_keys.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -145,7 +146,7 @@ static bool scan_key(void *arg, const char *account, const Redoubt__Key *key) {
         return false;
     }
     name_key(&syncer->after, account, key->id);
-    if (key->multi_region == NULL) {
+    if (!key_is_exchanged(key)) {
         return true;
     }
     bool has_work = kms_regions_have_work(&syncer->site, key);

@@ -93,6 +93,11 @@ enum {
 
 /* Not released yet */
 enum {
+    /* A failover group can decide access by fixed regions, own multi-Region keys, and gather the
+     * secrets and keys of all its members. */
+    LEVEL_OF_FIXED_REGIONS = 13,
+    /* An alias of a failover group has a target for each signing region. */
+    LEVEL_OF_ALIAS_TARGETS = 13,
     /* A version records that it is under another KMS key than its secret names. */
     LEVEL_OF_FORMER_KEYS = 13,
     /* A contact records that the peer has shown this region a loss of data. */

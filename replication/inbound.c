@@ -498,6 +498,13 @@ static enum errc take_group(struct work *work, unsigned level, struct err *err) 
     if (config != NULL && config->n_witnesses > 0 && level < LEVEL_OF_WITNESSES) {
         return err_set(err, ERR_MALFORMED, "the region's level is too low for a witness");
     }
+    if (config != NULL && config->owns_keys && group_has_alias_targets(config) &&
+        level < LEVEL_OF_ALIAS_TARGETS) {
+        return err_set(err, ERR_MALFORMED, "the region's level is too low for the group's aliases");
+    }
+    if (config != NULL && config->fixed_home != NULL && level < LEVEL_OF_FIXED_REGIONS) {
+        return err_set(err, ERR_MALFORMED, "the region's level is too low for fixed regions");
+    }
     if (config != NULL && config_is_of_identities(config) && level < LEVEL_OF_IDENTITY_GROUP) {
         return err_set(err, ERR_MALFORMED,
                        "the region's level is too low for the group of the identities");

@@ -147,8 +147,7 @@ static enum errc propose_value(const struct managed_state *state, const struct s
     Redoubt__NewValue new_value = REDOUBT__NEW_VALUE__INIT;
     Redoubt__Quotas quotas;
     char *key = NULL;
-    enum errc code =
-        vault_resolve_any_key(state->view, context->account, state->secret->kms_key_id, &key, err);
+    enum errc code = vault_resolve_key_of(state->view, context->account, state->secret, &key, err);
 
     if (code == OK) {
         code = vault_seal(context->keyring, state->view, &place, key,

@@ -9,8 +9,7 @@
 enum errc view_secret_keys(const struct view *view, const char *account,
                            const Redoubt__Secret *secret, struct secret_keys *ret) {
     struct err ignored;
-    const enum errc code =
-        vault_resolve_any_key(view, account, secret->kms_key_id, &ret->present, &ignored);
+    const enum errc code = vault_resolve_key_of(view, account, secret, &ret->present, &ignored);
 
     return code != OK && errc_http_status(code) >= 500
                ? code

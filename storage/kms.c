@@ -80,6 +80,18 @@ enum errc kms_complete_rotation(Redoubt__Key *key, int64_t now_ms, struct err *e
                : err_default(err, ERR_NO_MEMORY);
 }
 
+/* The regions of a multi-Region key compare its versions by fingerprints, which they need again if
+ * the key's group is deleted. */
+static enum errc add_fingerprint(struct keyring *keyring, const char *account, Redoubt__Key *key) {
+    Redoubt__KeyVersion *version = key->versions[key->n_versions - 1];
+    const struct keyring_binding binding = kms_binding(account, key, version);
+
+    FIELD_SET(version, fingerprint, ((ProtobufCBinaryData){KEYRING_TAG, malloc(KEYRING_TAG)}));
+    return version->fingerprint.data != NULL
+               ? keyring_key_tag(keyring, &binding, "fingerprint", version->fingerprint.data)
+               : ERR_NO_MEMORY;
+}
+
 enum errc kms_rotate(struct keyring *keyring, const struct world *world, const char *account,
                      Redoubt__Key *key, int64_t now_ms, bool on_demand, struct err *err) {
     if (key->n_versions >= LIMIT_KEY_VERSIONS) {
@@ -87,8 +99,12 @@ enum errc kms_rotate(struct keyring *keyring, const struct world *world, const c
                        LIMIT_KEY_VERSIONS);
     }
     const uint32_t number = next_number(world, key);
-    const enum errc code = vault_add_version(keyring, account, key, number, err);
+    enum errc code = vault_add_version(keyring, account, key, number, err);
 
+    if (code == OK && key->multi_region != NULL) {
+        code = add_fingerprint(keyring, account, key);
+        code = code == OK ? OK : err_default(err, code);
+    }
     if (code != OK) {
         return code;
     }

@@ -4,6 +4,7 @@
 #include "model/secret_id.h"
 #include "storage/groups/groups.h"
 #include "storage/kms.h"
+#include "storage/related_keys.h"
 #include "storage/vault.h"
 
 #include <string.h>
@@ -134,7 +135,7 @@ bool kms_awaits_primary(const struct kms_site *site, const Redoubt__Key *key) {
 }
 
 const Redoubt__KeyVersion *kms_pending_version(const Redoubt__Key *key) {
-    for (size_t i = 1; key->multi_region != NULL && i < key->n_versions; i++) {
+    for (size_t i = 1; key_is_exchanged(key) && i < key->n_versions; i++) {
         if (rotation_to(key, key->versions[i]->number) == NULL) {
             return key->versions[i];
         }
@@ -162,7 +163,7 @@ static Redoubt__KeyState settled_state(const struct kms_site *site, const Redoub
     if (!kms_is_scheduled(key)) {
         return key->state;
     }
-    return kms_is_primary(key, site->region) && count_others(site, key, false) > 0
+    return kms_is_primary(key, site->region) && key->n_related + count_others(site, key, false) > 0
                ? REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION
                : REDOUBT__KEY_STATE__KEY_PENDING_DELETION;
 }
@@ -208,7 +209,7 @@ Redoubt__Key *kms_site_copy(const struct kms_site *site, const Redoubt__Key *key
 enum errc kms_site_read(const struct kms_site *site, const char *key_id, Redoubt__Key **ret) {
     Redoubt__Key *key = NULL;
     const enum errc code = view_key(site->view, site->account, key_id, &key);
-    const bool exists = key != NULL && key->multi_region != NULL;
+    const bool exists = key != NULL && key_is_exchanged(key);
 
     *ret = exists ? kms_site_copy(site, key) : NULL;
     redoubt__key__free_unpacked(key, NULL);

@@ -48,7 +48,7 @@ bool kms_shared_is_valid(const Redoubt__Key *key);
 /* Equal shared states have equal digests. */
 uint64_t kms_shared_digest(const Redoubt__Key *key);
 
-/* Returns false for a replica key and for a single-Region key. */
+/* Returns false for a replica key and for a single-Region key. `region` is the key's region. */
 static inline bool kms_is_primary(const Redoubt__Key *key, const char *region) {
     return key->multi_region != NULL && strcmp(key->multi_region->primary, region) == 0;
 }
@@ -69,7 +69,7 @@ bool kms_regions_have_work(const struct kms_site *site, const Redoubt__Key *key)
 
 /* Returns NULL if memory runs out. */
 Redoubt__Key *kms_site_copy(const struct kms_site *site, const Redoubt__Key *key);
-/* Sets *ret to NULL if the account has no multi-Region key with this id. */
+/* Sets *ret to NULL if the account has no multi-Region key with this id, or if a group owns it. */
 MUSTCHECK enum errc kms_site_read(const struct kms_site *site, const char *key_id,
                                   Redoubt__Key **ret);
 /* Returns an enabled key without versions and regions, or NULL if memory runs out. */

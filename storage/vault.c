@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/format.h"
+#include "base/text.h"
 #include "model/secret_id.h"
+#include "storage/related_keys.h"
 
 static enum errc invalid_key(struct err *err) {
     return err_set(err, ERR_INVALID_PARAMETER,
@@ -79,10 +81,21 @@ const char *vault_key_of(const char *account, const char *name,
     return name;
 }
 
+bool vault_region_of(const char *arn, char ret[LIMIT_REGION_NAME + 1]) {
+    const char *at = arn;
+
+    if (!take_field(&at, "arn") || !take_field(&at, NULL) || !take_field(&at, "kms") ||
+        strcspn(at, ":") > LIMIT_REGION_NAME) {
+        return false;
+    }
+    (void)format_text(ret, LIMIT_REGION_NAME + 1, "%.*s", (int)strcspn(at, ":"), at);
+    return true;
+}
+
 static enum errc resolve_alias(const struct view *view, const char *account, const char *alias,
-                               char **ret, struct err *err) {
+                               const char *region, char **ret, struct err *err) {
     char *key_id = NULL;
-    enum errc code = view_alias(view, account, alias, &key_id);
+    enum errc code = view_alias_in(view, account, alias, region, &key_id);
 
     if (code != OK) {
         return err_default(err, code);
@@ -144,7 +157,10 @@ static enum errc resolve_arn(const struct view *view, const char *account, const
         code = resolve_id(view, account, resource + strlen("key/"), &key_id, err);
     } else if (starts_with(resource, "alias/") &&
                (is_here || !starts_with(resource, "alias/aws/"))) {
-        code = resolve_alias(view, account, resource, &key_id, err);
+        char region[LIMIT_REGION_NAME + 1];
+
+        code = resolve_alias(view, account, resource, vault_region_of(arn, region) ? region : NULL,
+                             &key_id, err);
     } else {
         code = invalid_key(err);
     }
@@ -157,13 +173,36 @@ static enum errc resolve_arn(const struct view *view, const char *account, const
     return OK;
 }
 
-enum errc vault_resolve_key(const struct view *view, const char *account, const char *kms_key_id,
-                            char **ret, struct err *err) {
+enum errc vault_resolve_key_in(const struct view *view, const char *account, const char *kms_key_id,
+                               const char *region, char **ret, struct err *err) {
     const char *wanted = kms_key_id && *kms_key_id ? kms_key_id : VAULT_DEFAULT_ALIAS;
 
     return starts_with(wanted, "arn:")     ? resolve_arn(view, account, wanted, ret, err)
-           : starts_with(wanted, "alias/") ? resolve_alias(view, account, wanted, ret, err)
+           : starts_with(wanted, "alias/") ? resolve_alias(view, account, wanted, region, ret, err)
                                            : resolve_id(view, account, wanted, ret, err);
+}
+
+enum errc vault_resolve_key(const struct view *view, const char *account, const char *kms_key_id,
+                            char **ret, struct err *err) {
+    return vault_resolve_key_in(view, account, kms_key_id, NULL, ret, err);
+}
+
+const char *vault_naming_region(const Redoubt__Secret *secret) {
+    const Redoubt__Grouped *grouped = secret->group;
+
+    return grouped != NULL && grouped->key_id != NULL &&
+                   texts_are_equal(secret->kms_key_id, grouped->key->name)
+               ? grouped->key->region
+               : NULL;
+}
+
+enum errc vault_resolve_key_of(const struct view *view, const char *account,
+                               const Redoubt__Secret *secret, char **ret, struct err *err) {
+    const char *region = vault_naming_region(secret);
+
+    return region != NULL
+               ? vault_resolve_key_in(view, account, secret->kms_key_id, region, ret, err)
+               : vault_resolve_any_key(view, account, secret->kms_key_id, ret, err);
 }
 
 enum errc vault_resolve_any_key(const struct view *view, const char *account,
@@ -287,7 +326,7 @@ static enum errc usable_key(const struct view *view, const char *account, const 
     if (code != OK) {
         return code;
     }
-    if (key == NULL || ((!key->has_state || key->state != REDOUBT__KEY_STATE__KEY_ENABLED) &&
+    if (key == NULL || (!key_is_enabled_somewhere(key) &&
                         (use == FOR_CALLER || (use == FOR_MEMBER && key->group == NULL)))) {
         if (key != NULL) {
             redoubt__key__free_unpacked(key, NULL);

@@ -20,13 +20,27 @@
 MUSTCHECK enum errc vault_resolve_key(const struct view *view, const char *account,
                                       const char *kms_key_id, char **ret, struct err *err);
 
-/* The same, and another account's key where `kms_key_id` is an ARN of it. *ret is its name in
- * records: see vault_key_of(). Who may use it is for the caller to ask. */
+/* Works like vault_resolve_key for a caller who signs for `region`. NULL is this region. */
+MUSTCHECK enum errc vault_resolve_key_in(const struct view *view, const char *account,
+                                         const char *kms_key_id, const char *region, char **ret,
+                                         struct err *err);
+/* Returns the region for which a caller has named the secret's key, if a failover group owns that
+ * key. Returns NULL otherwise. */
+const char *vault_naming_region(const Redoubt__Secret *secret);
+/* Works like vault_resolve_any_key for the key of the secret's next value. */
+MUSTCHECK enum errc vault_resolve_key_of(const struct view *view, const char *account,
+                                         const Redoubt__Secret *secret, char **ret,
+                                         struct err *err);
+
+/* Works like vault_resolve_key, and finds another account's key where `kms_key_id` is an ARN of it.
+ * *ret is its name in records: see vault_key_of(). Who may use it is for the caller to ask. */
 MUSTCHECK enum errc vault_resolve_any_key(const struct view *view, const char *account,
                                           const char *kms_key_id, char **ret, struct err *err);
 
 /* The account of a KMS ARN; false: it is none. */
 MUSTCHECK bool vault_account_of(const char *arn, char ret[LIMIT_ACCOUNT + 1]);
+/* Returns false, and leaves `ret` as it is, unless `arn` is the ARN of a key or an alias. */
+bool vault_region_of(const char *arn, char ret[LIMIT_REGION_NAME + 1]);
 /* What records call a KMS key: its id, and one of another account than the record's by its ARN.
  * Returns the id, borrowed, and whose it is. */
 const char *vault_key_of(const char *account, const char *name,

@@ -262,31 +262,6 @@ enum errc view_join_tokens(const struct view *view, Redoubt__JoinTokens **ret) {
     return code;
 }
 
-enum errc view_alias(const struct view *view, const char *account, const char *alias, char **ret) {
-    struct key key;
-    struct held held = {.data = NULL};
-    const uint8_t *payload = NULL;
-    size_t len = 0;
-    char *key_id = NULL;
-    enum errc code = OK;
-
-    if (key_alias(&key, account, alias)) {
-        code = view_hold(view, FAMILY_STATE, &key, &held);
-    }
-    if (code == OK && held.data != NULL) {
-        code = record_unpack_bytes(RECORD_ALIAS, held.data, held.len, &payload, &len);
-    }
-    if (code == OK && payload != NULL) {
-        key_id = strndup((const char *)payload, len);
-        code = key_id ? OK : ERR_NO_MEMORY;
-    }
-    view_release(&held);
-    if (code == OK) {
-        *ret = key_id;
-    }
-    return view_outcome(view, code, "reading an alias");
-}
-
 enum errc view_number(const struct view *view, const struct key *key, enum record_kind kind,
                       const char *doing, uint64_t *ret) {
     struct held held = {.data = NULL};

@@ -10,6 +10,7 @@
 #include "base/errc.h"
 #include "base/limits.h"
 #include "model/filter.h"
+#include "storage/alias_targets.h"
 #include "storage/engine/engine.h"
 #include "storage/record.pb-c.h"
 
@@ -45,6 +46,11 @@ MUSTCHECK enum errc view_key(const struct view *view, const char *account, const
  * is none. */
 MUSTCHECK enum errc view_alias(const struct view *view, const char *account, const char *alias,
                                char **ret);
+/* Works like view_alias for a caller who signs for `region`. NULL is this region. */
+MUSTCHECK enum errc view_alias_in(const struct view *view, const char *account, const char *alias,
+                                  const char *region, char **ret);
+MUSTCHECK enum errc view_alias_targets(const struct view *view, const char *account,
+                                       const char *alias, struct alias_targets *ret);
 /* The KMS keys of an account (NULL: of all of them) in order of account and id, from the first
  * behind the id `after` on ("": from the start), until the callback, which borrows, says false. */
 MUSTCHECK enum errc
@@ -59,6 +65,13 @@ view_each_key_behind(const struct view *view, const char *account, const char *k
 MUSTCHECK enum errc view_each_alias(const struct view *view, const char *account, const char *after,
                                     bool (*each)(void *arg, const char *alias, const char *key_id),
                                     void *arg);
+/* Works like view_each_alias for a caller who signs for `region`. NULL is this region. With
+ * EVERY_REGION, `each` gets every target of each alias. */
+#define EVERY_REGION "*"
+MUSTCHECK enum errc
+view_each_alias_in(const struct view *view, const char *account, const char *region,
+                   const char *after,
+                   bool (*each)(void *arg, const char *alias, const char *key_id), void *arg);
 /* How many keys and aliases an account has; reads their names only. */
 MUSTCHECK enum errc view_key_count(const struct view *view, const char *account, size_t *ret_keys,
                                    size_t *ret_aliases);

@@ -7,6 +7,7 @@
 #include "api/access/assumed_origin.h"
 #include "api/access/condition_keys.h"
 #include "api/access/group_access.h"
+#include "api/access/kms_key.h"
 #include "api/access/policy_relax.h"
 #include "api/access/secret_audit_access.h"
 #include "model/access.h"
@@ -137,8 +138,10 @@ static enum errc add_aliases(struct op_context *context, struct access_question 
     struct aliases aliases = {.arena = context->arena, .key_id = at != NULL ? at + 5 : ""};
     struct policy_key *more =
         arena_alloc(context->arena, (question->n_more + 1) * sizeof(struct policy_key));
-    enum errc rc =
-        view_each_alias(context->view, account_of(context, target), "", take_alias, &aliases);
+    const char *region =
+        target->key != NULL && target->key->group != NULL ? kms_client_region(context) : NULL;
+    enum errc rc = view_each_alias_in(context->view, account_of(context, target), region, "",
+                                      take_alias, &aliases);
 
     if (rc != OK || aliases.n == 0) {
         return rc != OK ? err_default(context->err, rc) : OK;
@@ -148,7 +151,8 @@ static enum errc add_aliases(struct op_context *context, struct access_question 
         return op_no_memory(context);
     }
     aliases.n = 0;
-    rc = view_each_alias(context->view, account_of(context, target), "", take_alias, &aliases);
+    rc = view_each_alias_in(context->view, account_of(context, target), region, "", take_alias,
+                            &aliases);
     if (rc != OK || context->arena->failed) {
         return err_default(context->err, rc != OK ? rc : ERR_NO_MEMORY);
     }
@@ -387,13 +391,19 @@ enum errc authorize_operation(struct op_context *context, const struct op *op, c
     return rc;
 }
 
-enum errc authorize_as_primary(struct op_context *context, const struct op *op, const void *in) {
+enum errc authorize_as_primary(struct op_context *context, const struct op *op, const void *in,
+                               const char *secret_name) {
     struct access_question question = {.action = op->iam_action,
                                        .shape = op->in,
                                        .in = context->local_in != NULL ? context->local_in : in};
     struct op_context here = *context;
-    enum errc rc = access_target_find(context, op, in, &question.target);
+    bool is_fixed = false;
+    enum errc rc = group_access_is_fixed(context, context->account, secret_name, &is_fixed);
 
+    if (rc != OK || (is_fixed && context->local_in == NULL)) {
+        return rc;
+    }
+    rc = access_target_find(context, op, in, &question.target);
     here.key_region = context->signed_region;
     here.signed_region = here.region;
     rc = rc == OK ? authorize_unless_denied(&here, &question) : rc;

@@ -56,9 +56,10 @@ MUSTCHECK enum errc authorize_operation(struct op_context *context, const struct
                                         const void *in);
 /* Refuses a prepared write for another member of a failover group if a Deny would have refused it
  * had it been signed for this region. The secret keeps its signed ARN, so a Deny with NotResource
- * need not list the ARN in every member. */
+ * need not list the ARN in every member. With fixed regions, this holds only for a write that
+ * names a regional key. `secret_name` is NULL for a request of KMS. */
 MUSTCHECK enum errc authorize_as_primary(struct op_context *context, const struct op *op,
-                                         const void *in);
+                                         const void *in, const char *secret_name);
 /* Works like authorize_operation(), for one action on one secret. Policies see `selector` as the id
  * of one of the secret's versions, or else as a staging label. Both texts may be NULL. */
 MUSTCHECK enum errc authorize_secret(struct op_context *context, const char *action,

@@ -221,7 +221,8 @@ static const char *owned_key_arn(struct op_context *context, const char *account
     AUTO(key_release) Redoubt__Key *key = NULL;
 
     if (view_groups(context->view, &groups) != OK ||
-        view_owned_key(context->view, groups_find_keys(groups, account), name, &key) != OK) {
+        view_owned_key(context->view, groups_find_keys(groups, account), name, region, &key) !=
+            OK) {
         context->arena->failed = true; /* an absent key could get the request past a Deny */
     }
     return key != NULL ? arena_printf(context->arena, "arn:%s:kms:%s:%s:key/%s",
@@ -394,7 +395,9 @@ static const char *multi_region_key_type(const struct subject *subject) {
     const struct field *field;
 
     if (key != NULL && key->multi_region != NULL) {
-        return kms_is_primary(key, subject->context->region) ? "PRIMARY" : "REPLICA";
+        return kms_is_primary(key, key->region != NULL ? key->region : subject->context->region)
+                   ? "PRIMARY"
+                   : "REPLICA";
     }
     if (!is_action(subject, "kms:CreateKey")) {
         return NULL;

@@ -16,8 +16,7 @@ static enum errc find_key(struct op_context *there, const char *account,
                           const Redoubt__Secret *secret, Redoubt__Key **ret) {
     char owner[LIMIT_ACCOUNT + 1];
     char *name = NULL;
-    enum errc code =
-        vault_resolve_any_key(there->view, account, secret->kms_key_id, &name, there->err);
+    enum errc code = vault_resolve_key_of(there->view, account, secret, &name, there->err);
 
     *ret = NULL;
     if (code != OK) {

@@ -8,6 +8,7 @@
 #include "storage/groups/group_keys.h"
 #include "storage/groups/group_role.h"
 #include "storage/groups/owned_keys.h"
+#include "storage/related_keys.h"
 
 #include <string.h>
 #include <strings.h>
@@ -27,7 +28,35 @@ static const char *owner_of(const struct op_context *context, const struct op_ta
     return target->account != NULL ? target->account : context->caller->account;
 }
 
+/* *ret is borrowed from *ret_owned, or from the context. */
+static enum errc find_groups(struct op_context *context, Redoubt__Groups **ret_owned,
+                             const Redoubt__Groups **ret) {
+    const enum errc code =
+        context->assumed_groups == NULL ? view_groups(context->view, ret_owned) : OK;
+
+    *ret = context->assumed_groups != NULL ? context->assumed_groups : *ret_owned;
+    return code == OK ? OK : err_default(context->err, code);
+}
+
 /* --- a Deny in another member region --- */
+
+bool group_key_is_at_home(const Redoubt__Key *key, const char *region) {
+    return key->group == NULL ||
+           texts_are_equal(key->region != NULL ? key->region : key->group->origin, region);
+}
+
+/* A region in which the secret has existed by itself, or is being created, decides alone. */
+static bool is_at_home(const Redoubt__GroupConfig *config, const Redoubt__Secret *secret,
+                       const char *region) {
+    const Redoubt__Grouped *grouped = secret != NULL ? secret->group : NULL;
+
+    for (size_t i = 0; grouped != NULL && i < grouped->n_homes; i++) {
+        if (strcmp(grouped->homes[i], region) == 0) {
+            return true;
+        }
+    }
+    return config->fixed_home != NULL && secret == NULL;
+}
 
 /* Returns the "NAME-SUFFIX" of the target's ARN, or NULL if the target cannot be in a group. */
 static const char *grouped_resource(const struct op_context *context,
@@ -237,11 +266,6 @@ static bool may_deny(const struct access_policies *policies) {
            has_deny(policies->session, policies->n_session) || has_deny(&policies->resource, 1);
 }
 
-static const char *name_at(const Redoubt__GroupConfig *config, size_t i) {
-    return i < config->n_members ? config->members[i]->region
-                                 : config->kept_names[i - config->n_members];
-}
-
 /* The NotPrincipal of a Deny does not exempt a caller who has a permissions boundary. */
 static struct policy_request bounded_by(const struct access_policies *policies,
                                         const struct policy_request *request,
@@ -268,8 +292,9 @@ static enum errc narrow_to_key(struct op_context *context, const struct op_targe
                                const struct access_policies *policies,
                                const struct policy_request *request,
                                struct access_decision *decision) {
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
-    const enum errc code = view_groups(context->view, &groups);
+    AUTO(groups_release) Redoubt__Groups *stored = NULL;
+    const Redoubt__Groups *groups = NULL;
+    const enum errc code = find_groups(context, &stored, &groups);
     const Redoubt__Group *group = target->key != NULL
                                       ? groups_find_owner(groups, target->key)
                                       : groups_find_keys(groups, owner_of(context, target));
@@ -278,12 +303,12 @@ static enum errc narrow_to_key(struct op_context *context, const struct op_targe
     const struct policy_request bounded = bounded_by(policies, request, &caller);
 
     if (group == NULL) {
-        return code == OK ? OK : err_default(context->err, code);
+        return code;
     }
     struct in_member requests = {.unnamed = key_request_in(&bounded, from, "")};
 
-    for (size_t i = 0; i < group->config->n_members + group->config->n_kept_names; i++) {
-        requests.named = key_request_in(&bounded, from, name_at(group->config, i));
+    for (size_t i = 0; i < group_count_names(group->config); i++) {
+        requests.named = key_request_in(&bounded, from, group_name_at(group->config, i));
         if (!context->arena->failed) {
             find_denial(policies, denies_in_member, &requests, decision);
         }
@@ -297,7 +322,8 @@ static enum errc names_owned_key(struct op_context *context, const Redoubt__Grou
     const struct policy_key *name = policy_request_key(request, KEY_ID_KEY, strlen(KEY_ID_KEY));
     AUTO(key_release) Redoubt__Key *key = NULL;
     const enum errc code = name != NULL && name->n == 1
-                               ? view_owned_key(context->view, group, name->values[0], &key)
+                               ? view_common_key(context->view, group, name->values[0],
+                                                 kms_client_region(context), &key)
                                : OK;
 
     *ret = key != NULL;
@@ -321,8 +347,8 @@ static enum errc narrow_in_group(struct op_context *context, const Redoubt__Grou
     if (has_owned_key) {
         requests.unnamed = with_moved_key(&requests.unnamed, KEY_ARN_KEY, from, "");
     }
-    for (size_t i = 0; i < config->n_members + config->n_kept_names; i++) {
-        const char *region = name_at(config, i);
+    for (size_t i = 0; i < group_count_names(config); i++) {
+        const char *region = group_name_at(config, i);
 
         requests.named =
             request_in(&bounded, partition_of_region(region), region, config->account, resource);
@@ -335,7 +361,8 @@ static enum errc narrow_in_group(struct op_context *context, const Redoubt__Grou
     }
     /* The primary itself makes a more exact check, with its own key (authorize_as_primary). This
      * one lets every member predict the refusal. */
-    if (strcmp(group->epoch->region, context->region) != 0 && is_write(request->action)) {
+    if (config->fixed_home == NULL && strcmp(group->epoch->region, context->region) != 0 &&
+        is_write(request->action)) {
         const struct policy_request there = with_key(&bounded, REGION_KEY, group->epoch->region);
 
         find_denial(policies, denies_request, &there, decision);
@@ -352,13 +379,16 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
                               const struct policy_request *request,
                               struct access_decision *decision) {
     const char *resource = grouped_resource(context, target);
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(groups_release) Redoubt__Groups *stored = NULL;
+    const Redoubt__Groups *groups = NULL;
 
     if (target->key == NULL && is_unknown_key(target->arn)) {
         find_denial(policies, denies_some_key, request, decision);
         return op_done(context);
     }
-    const bool is_key = target->key != NULL ? target->key->group != NULL : target->is_group_key;
+    const bool is_key = target->key != NULL
+                            ? !group_key_is_at_home(target->key, kms_client_region(context))
+                            : target->is_group_key;
 
     if ((resource == NULL && !is_key) || decision->answer == ACCESS_DENIED ||
         decision->answer == ACCESS_NO_MEMORY || !may_deny(policies)) {
@@ -367,9 +397,9 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
     if (is_key) {
         return narrow_to_key(context, target, policies, request, decision);
     }
-    const enum errc code = view_groups(context->view, &groups);
+    const enum errc code = find_groups(context, &stored, &groups);
     if (code != OK || groups == NULL) {
-        return code != OK ? err_default(context->err, code) : OK;
+        return code;
     }
     const char *account = owner_of(context, target);
     const char *name =
@@ -378,8 +408,9 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
             : arena_strndup(context->arena, resource, strlen(resource) - strlen(UNKNOWN_SUFFIX));
     const Redoubt__Group *group = name != NULL ? groups_find_secret(groups, account, name) : NULL;
 
-    return group != NULL ? narrow_in_group(context, group, resource, policies, request, decision)
-                         : op_done(context);
+    return group != NULL && !is_at_home(group->config, target->secret, context->signed_region)
+               ? narrow_in_group(context, group, resource, policies, request, decision)
+               : op_done(context);
 }
 
 /* --- secrets that this region lacks --- */
@@ -472,17 +503,36 @@ enum errc group_access_not_found(struct op_context *context) {
 }
 
 const char *group_access_primary(struct op_context *context, const struct op_target *target) {
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(groups_release) Redoubt__Groups *stored = NULL;
+    const Redoubt__Groups *groups = NULL;
 
     if (target->secret == NULL || target->secret->group == NULL) {
         return NULL;
     }
-    if (view_groups(context->view, &groups) != OK) {
+    if (target->secret->group->n_homes > 0) {
+        return target->secret->group->homes[0];
+    }
+    if (find_groups(context, &stored, &groups) != OK) {
         context->arena->failed = true; /* an absent key could get the request past a Deny */
         return NULL;
     }
     const Redoubt__Group *group =
         groups_find_secret(groups, owner_of(context, target), target->secret->name);
 
-    return group != NULL ? arena_strdup(context->arena, group->epoch->region) : NULL;
+    return group == NULL ? NULL
+                         : arena_strdup(context->arena, group->config->fixed_home != NULL
+                                                            ? group->config->fixed_home
+                                                            : group->epoch->region);
+}
+
+enum errc group_access_is_fixed(struct op_context *context, const char *account, const char *name,
+                                bool *ret) {
+    AUTO(groups_release) Redoubt__Groups *stored = NULL;
+    const Redoubt__Groups *groups = NULL;
+    const enum errc code = find_groups(context, &stored, &groups);
+    const Redoubt__Group *group = name != NULL ? groups_find_secret(groups, account, name)
+                                               : groups_find_keys(groups, account);
+
+    *ret = group != NULL && group->config->fixed_home != NULL;
+    return code;
 }

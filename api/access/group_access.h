@@ -18,7 +18,10 @@
  * aws:RequestedRegion. A key whose id is GROUP_UNKNOWN_KEY meets every Deny on a key of its region.
  *
  * A key that a group owns meets the Denies that name it in any member: in Resource, or by
- * kms:ViaService, the SecretARN of the encryption context or secretsmanager:KmsKeyArn. */
+ * kms:ViaService, the SecretARN of the encryption context or secretsmanager:KmsKeyArn.
+ *
+ * In a group with fixed regions, the primary's region does not count, and a request that is signed
+ * for a home of the secret or key meets only that region's Denies. */
 MUSTCHECK enum errc group_access_narrow(struct op_context *context, const struct op_target *target,
                                         const struct access_policies *policies,
                                         const struct policy_request *request,
@@ -34,7 +37,15 @@ MUSTCHECK enum errc group_access_check(struct op_context *context, const char *s
  * an error with status 503 if this region knows that its state of the secret is incomplete. */
 MUSTCHECK enum errc group_access_not_found(struct op_context *context);
 
-/* Returns the primary region of a group's secret, or NULL. The string is in the arena. */
+/* Returns the secretsmanager:SecretPrimaryRegion of a group's secret, or NULL. The string lives as
+ * long as the request. */
 const char *group_access_primary(struct op_context *context, const struct op_target *target);
+
+/* Returns false for a group's key if Denies on its ARNs in other members apply in `region`. */
+bool group_key_is_at_home(const Redoubt__Key *key, const char *region);
+/* Sets *ret to true if the secret's name belongs to a group with fixed regions. A `name` of NULL
+ * stands for the account's KMS keys. */
+MUSTCHECK enum errc group_access_is_fixed(struct op_context *context, const char *account,
+                                          const char *name, bool *ret);
 
 #endif

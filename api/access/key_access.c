@@ -9,6 +9,7 @@
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
+#include "storage/related_keys.h"
 
 #include <string.h>
 
@@ -188,51 +189,150 @@ static enum errc check_action(struct op_context *there, const struct vault_place
     return ask(&here, action, place, kms_target_of(&here, key), NULL, NEEDS_NO_DENY);
 }
 
-/* Checks all of `actions`, which ends with NULL. If *is_noted is false and the key is enabled, this
- * also records the first action as a KMS event for the audit trail, and sets *is_noted. */
-static enum errc check(struct op_context *context, const struct vault_place *place,
-                       const char *key_name, const char *const *actions, bool *is_noted) {
+/* Returns the region for which a caller has named the key of a stored version. */
+static const char *naming_region(struct op_context *context, const Redoubt__Secret *secret,
+                                 const char *version_id) {
+    const Redoubt__Version *version = version_id != NULL ? version_find(secret, version_id) : NULL;
+    const Redoubt__RegionalName *named =
+        version != NULL && version->former_key != NULL ? version->former_key
+        : secret->group != NULL && group_key_is_shared(secret->group, context->region)
+            ? secret->group->key
+            : NULL;
+    char region[LIMIT_REGION_NAME + 1];
+
+    return named == NULL
+               ? context->region
+               : arena_strdup(context->arena,
+                              vault_region_of(named->name, region) ? region : named->region);
+}
+
+/* Selects the related key that decides: that of `region`, or else of the region for which the key
+ * was named. Sets *key to NULL if that key has been deleted. */
+static enum errc select_related(struct op_context *context, const struct vault_place *place,
+                                const char *region, Redoubt__Key **key) {
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+    const enum errc rc =
+        region == NULL ? view_secret(context->view, place->account, place->name, &secret) : OK;
+
+    if (region == NULL) {
+        region =
+            secret != NULL ? naming_region(context, secret, place->version_id) : context->region;
+    }
+    if (rc != OK || region == NULL) {
+        return err_default(context->err, rc != OK ? rc : ERR_NO_MEMORY);
+    }
+    *key = key_select(*key, key_region_for_secrets(*key, region)) ? *key : NULL;
+    return OK;
+}
+
+/* Every member decides about a group's key as the signing region would. With fixed regions, that
+ * also holds for the default key. */
+static enum errc is_decided_as_signed(struct op_context *there, const struct vault_place *place,
+                                      const Redoubt__Key *key, bool *ret) {
+    return key != NULL && !key->is_customers && strcmp(there->signed_region, there->region) != 0
+               ? group_access_is_fixed(there, place->account, place->name, ret)
+               : kms_is_owned(there, key, ret);
+}
+
+/* One use of a key for a secret. */
+struct key_use {
+    const char *key_name;
+    const char *const *actions; /* ends with NULL */
+    const char *guarded; /* the region whose guard the key is, or NULL if it encrypts the value */
+    bool is_noted;       /* the audit trail has its KMS event, or is to get none */
+};
+
+/* If use->is_noted is false and the key is enabled, this also records the first action as a KMS
+ * event for the audit trail. The vault reports a key that is not enabled, but it knows nothing of
+ * guards and of related keys. This function therefore reports those. */
+static enum errc check_use(struct op_context *context, const struct vault_place *place,
+                           struct key_use *use) {
     char account[LIMIT_ACCOUNT + 1];
     struct op_context there = *context;
+    struct vault_place signed_place = *place;
     Redoubt__Key *key = NULL;
+    bool is_signed = false;
 
-    if (key_name == NULL) { /* the value is older than KMS keys */
+    if (use->key_name == NULL) { /* the value is older than KMS keys */
         return OK;
     }
-    key_name = vault_key_of(place->account, key_name, account);
-    there.account = account;
-    enum errc rc = kms_read_key(&there, key_name, &key);
-    struct vault_place signed_place = *place;
-    bool is_owned = false;
+    const char *key_id = vault_key_of(place->account, use->key_name, account);
 
-    rc = rc == OK ? kms_is_owned(&there, key, &is_owned) : rc;
-    /* Every member decides about a group's key as the signing region would. */
-    if (is_owned) {
+    there.account = account;
+    enum errc rc = kms_read_key(&there, key_id, &key);
+    const bool checks_state = use->guarded != NULL || (key != NULL && key->region != NULL);
+
+    if (rc == OK && key != NULL && key->region != NULL) {
+        rc = select_related(context, place,
+                            use->guarded != NULL      ? use->guarded
+                            : use->actions != to_open ? context->sealing_region
+                                                      : NULL,
+                            &key);
+    }
+    rc = rc == OK ? is_decided_as_signed(&there, place, key, &is_signed) : rc;
+    if (is_signed) {
         there.region = signed_place.region = context->signed_region;
         place = &signed_place;
     }
-    for (size_t i = 0; rc == OK && !needs_no_asking(&there, key) && actions[i] != NULL; i++) {
-        rc = check_action(&there, place, key, actions[i]);
+    for (size_t i = 0; rc == OK && !needs_no_asking(&there, key) && use->actions[i] != NULL; i++) {
+        rc = check_action(&there, place, key, use->actions[i]);
     }
-    if (rc != OK || *is_noted || key == NULL || key->state != REDOUBT__KEY_STATE__KEY_ENABLED) {
+    if (rc == OK && (key == NULL || key->state != REDOUBT__KEY_STATE__KEY_ENABLED)) {
+        return checks_state
+                   ? err_default(context->err, use->actions == to_open ? ERR_DECRYPTION_FAILURE
+                                                                       : ERR_ENCRYPTION_FAILURE)
+                   : OK;
+    }
+    if (rc != OK || use->is_noted) {
         return rc;
     }
-    *is_noted = true;
-    return note(context, &there, place, key, actions[0] + strlen("kms:"));
+    use->is_noted = true;
+    return note(context, &there, place, key, use->actions[0] + strlen("kms:"));
 }
 
+/* Checks only the permissions. A key that cannot be used refuses nobody. */
 static enum errc check_unnoted(struct op_context *context, const struct vault_place *place,
                                const char *key_name, const char *const *actions) {
-    bool is_noted = true;
+    const enum errc rc =
+        check_use(context, place,
+                  &(struct key_use){.key_name = key_name, .actions = actions, .is_noted = true});
 
-    return check(context, place, key_name, actions, &is_noted);
+    if (rc == ERR_DECRYPTION_FAILURE || rc == ERR_ENCRYPTION_FAILURE) {
+        return context->err->code = OK;
+    }
+    return rc;
 }
 
 enum errc key_access_to_seal(struct op_context *context, const struct vault_place *place,
                              const char *key_name) {
-    bool is_noted = false;
+    return check_use(context, place, &(struct key_use){.key_name = key_name, .actions = to_write});
+}
 
-    return check(context, place, key_name, to_write, &is_noted);
+enum errc key_access_by_guard(struct op_context *context, const struct vault_place *place,
+                              const char *guard_id, const char *region,
+                              Redoubt__KeyPurpose purpose) {
+    struct key_use use = {.key_name = guard_id,
+                          .actions = purpose == REDOUBT__KEY_PURPOSE__KEY_TO_SEAL
+                                         ? to_write
+                                         : key_purpose_actions(purpose),
+                          .guarded = region,
+                          .is_noted = purpose == REDOUBT__KEY_PURPOSE__KEY_TO_REPLICATE};
+
+    if (strcmp(guard_id, VAULT_DEFAULT_ALIAS) != 0) {
+        return check_use(context, place, &use);
+    }
+    /* This region need not have a default key, and the policy of every default key is the same. */
+    const Redoubt__Key key = {.id = op_lend(GROUP_UNKNOWN_KEY)};
+    struct vault_place signed_place = *place;
+    struct op_context there = *context;
+    enum errc rc = OK;
+
+    there.region = signed_place.region = region;
+    there.account = place->account;
+    for (size_t i = 0; rc == OK && !needs_no_asking(&there, &key) && use.actions[i] != NULL; i++) {
+        rc = key_access_ask(&there, use.actions[i], &signed_place, &key, false);
+    }
+    return rc;
 }
 
 enum errc key_access_to_encrypt(struct op_context *context, const struct vault_place *place,
@@ -245,23 +345,28 @@ enum errc key_access_to_open(struct op_context *context, const struct vault_plac
     const size_t n = 1 + sealed->n_others;
     Redoubt__Sealed **may = arena_alloc(context->arena, n * sizeof(Redoubt__Sealed *));
     size_t n_may = 0;
-    bool is_noted = false;
+    struct key_use use = {.actions = to_open};
+    enum errc refusal = ERR_ACCESS_DENIED;
 
     if (may == NULL) {
         return op_no_memory(context);
     }
     for (size_t i = 0; i < n; i++) {
         const Redoubt__Sealed *one = i == 0 ? sealed : sealed->others[i - 1];
-        enum errc rc = check(context, place, one->key_id, to_open, &is_noted);
+
+        use.key_name = one->key_id;
+        const enum errc rc = check_use(context, place, &use);
 
         if (rc == OK) {
             may[n_may++] = (Redoubt__Sealed *)(uintptr_t)one;
+        } else if (rc == ERR_DECRYPTION_FAILURE) {
+            refusal = rc;
         } else if (rc != ERR_ACCESS_DENIED) {
             return rc;
         }
     }
     if (n_may == 0) {
-        return ERR_ACCESS_DENIED;
+        return refusal == ERR_ACCESS_DENIED ? refusal : err_default(context->err, refusal);
     }
     context->err->code = OK;
     *ret = *may[0];
@@ -303,11 +408,14 @@ enum errc key_access_to_version(struct op_context *context, const Redoubt__Secre
 
 /* Sets *ret to false, and refuses nothing, if this region has no key of that name. */
 static enum errc check_named(struct op_context *context, const struct vault_place *place,
-                             const char *name, const char *const *actions, bool *ret) {
+                             const char *name, const char *region, const char *const *actions,
+                             bool *ret) {
     AUTO(text_release) char *key_id = NULL;
     struct err ignored;
     const enum errc rc =
-        vault_resolve_any_key(context->view, place->account, name, &key_id, &ignored);
+        region != NULL
+            ? vault_resolve_key_in(context->view, place->account, name, region, &key_id, &ignored)
+            : vault_resolve_any_key(context->view, place->account, name, &key_id, &ignored);
 
     *ret = rc == OK;
     if (rc != OK) {
@@ -338,7 +446,8 @@ enum errc key_access_to_copy(struct op_context *context, const Redoubt__Secret *
     }
     /* Later versions will be copied too. */
     return rc == OK && secret->kms_key_id != NULL
-               ? check_named(context, &place, secret->kms_key_id, to_open, &exists)
+               ? check_named(context, &place, secret->kms_key_id, vault_naming_region(secret),
+                             to_open, &exists)
                : rc;
 }
 
@@ -371,8 +480,8 @@ enum errc key_access_answer(struct op_context *context, const Redoubt__KeyQuesti
         exists = true;
         rc = check_stored(context, secret, question->version_id);
     } else if (question->key != NULL) {
-        rc = check_named(context, &place, question->key, key_purpose_actions(question->purpose),
-                         &exists);
+        rc = check_named(context, &place, question->key, NULL,
+                         key_purpose_actions(question->purpose), &exists);
     }
     *ret = rc != OK ? KEY_REFUSED : exists ? KEY_ALLOWED : KEY_UNKNOWN;
     if (rc == ERR_ACCESS_DENIED) {
@@ -382,7 +491,10 @@ enum errc key_access_answer(struct op_context *context, const Redoubt__KeyQuesti
 }
 
 enum errc key_access_across(struct op_context *context, const Redoubt__Secret *secret) {
-    if (secret->kms_key_id != NULL || is_callers(context)) {
+    const Redoubt__RegionKey *guard = grouped_guard(secret->group, context->signed_region);
+
+    if (secret->kms_key_id != NULL || is_callers(context) ||
+        (guard != NULL && strcmp(guard->id, VAULT_DEFAULT_ALIAS) != 0)) {
         return OK;
     }
     return err_set(context->err, ERR_INVALID_REQUEST,

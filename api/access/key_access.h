@@ -20,6 +20,12 @@ MUSTCHECK enum errc key_access_to_seal(struct op_context *context, const struct 
 MUSTCHECK enum errc key_access_to_open(struct op_context *context, const struct vault_place *place,
                                        const Redoubt__Sealed *sealed, Redoubt__Sealed *ret);
 
+/* Checks the guard of `region` (GroupReplica.guard) in place of the key that encrypts the value. A
+ * guard that is not enabled gives ERR_DECRYPTION_FAILURE or ERR_ENCRYPTION_FAILURE. */
+MUSTCHECK enum errc key_access_by_guard(struct op_context *context, const struct vault_place *place,
+                                        const char *guard_id, const char *region,
+                                        Redoubt__KeyPurpose purpose);
+
 /* May the caller have this done to the key, of there->account, for a secret? ERR_ACCESS_DENIED:
  * with KMS's own sentence if it `explains`, else with Secrets Manager's. A place without a version:
  * for all of the secret. */

@@ -4,6 +4,7 @@
 #include "api/access/policy_join.h"
 #include "model/policy_principal.h"
 #include "storage/grants.h"
+#include "storage/related_keys.h"
 
 #include <string.h>
 #include <strings.h>
@@ -91,13 +92,15 @@ struct search {
     const struct access_question *question;
     const struct text_map *encryption;
     struct arena *arena;
-    const char *principal; /* the grantee of a matching grant; NULL until one is found */
+    const Redoubt__Key *key; /* NULL for the copy of another region's key */
+    const char *principal;   /* the grantee of a matching grant; NULL until one is found */
 };
 
 static bool look_at(void *arg, const Redoubt__Grant *grant) {
     struct search *search = arg;
 
-    if (allows(grant, search->question, search->encryption) &&
+    if ((search->key == NULL || key_has_grant(search->key, grant)) &&
+        allows(grant, search->question, search->encryption) &&
         key_grant_means(grant->grantee, grant->grantee_id, search->caller)) {
         search->principal = arena_strdup(search->arena, grant->grantee);
         return false;
@@ -135,7 +138,8 @@ enum errc key_grants_add(struct op_context *there, const Redoubt__Key *key,
     struct search search = {.caller = there->caller,
                             .question = question,
                             .encryption = encryption,
-                            .arena = there->arena};
+                            .arena = there->arena,
+                            .key = key};
     struct grant_who who[GRANT_WHO_OF_CALLER];
     struct policy_principal caller;
     size_t n = 0;

@@ -9,6 +9,7 @@
 #include "storage/groups/owned_keys.h"
 #include "storage/kms.h"
 #include "storage/kms_regions.h"
+#include "storage/related_keys.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -68,7 +69,17 @@ enum errc kms_is_owned(struct op_context *context, const Redoubt__Key *key, bool
     return code == OK ? OK : err_default(context->err, code);
 }
 
-/* Sets *ret to true if `resource` names a key of a group that has the name `region`. */
+/* Selects the related key of `region`. A region that was lost before its key could join the group
+ * gets another region's. Returns false if the region has none. */
+static bool select_related(const Redoubt__Group *group, Redoubt__Key *key, const char *region) {
+    return key_select(key, key_awaits_part(key, region) && group != NULL &&
+                                   group_keeps_name(group->config, region)
+                               ? key_region_for_secrets(key, region)
+                               : region);
+}
+
+/* Sets *ret to true if `resource` names a key of a group that has the name `region`. The ARN of a
+ * multi-Region key is valid only in its own region. */
 static enum errc is_known_in(struct op_context *context, const char *account, const char *resource,
                              const char *region, bool *ret) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
@@ -79,9 +90,9 @@ static enum errc is_known_in(struct op_context *context, const char *account, co
     if (code == OK && group != NULL && group_has_name(group->config, region)) {
         code = view_owned_key(context->view, group,
                               begins_with(resource, "key/") ? resource + strlen("key/") : resource,
-                              &key);
+                              region, &key);
     }
-    *ret = key != NULL;
+    *ret = key != NULL && (key->region == NULL || strcmp(region, kms_region(context)) == 0);
     return code == OK ? OK : err_default(context->err, code);
 }
 
@@ -152,6 +163,27 @@ enum errc kms_is_visible(struct op_context *context, const char *account, const 
     return *ret ? OK : is_known_in(context, account, key_id, kms_region(context), ret);
 }
 
+/* Sets *key to NULL if the signing region has none of the key's related keys. */
+static enum errc take_related(struct op_context *context, Redoubt__Key **key) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(context->view, &groups);
+    const Redoubt__Group *group = groups_find_owner(groups, *key);
+    const char *region = kms_region(context);
+
+    if (code != OK || select_related(group, *key, region)) {
+        return code == OK ? OK : err_default(context->err, code);
+    }
+    const bool is_awaited = key_awaits_part(*key, region) && group != NULL &&
+                            group_find_member(group->config, region) != NULL;
+
+    *key = NULL;
+    return is_awaited ? err_set(context->err, ERR_NOT_PRIMARY,
+                                "The multi-Region key of %s is joining the failover group %s. Try "
+                                "again. If `redoubt protect` was interrupted, run it again.",
+                                region, group->config->name)
+                      : OK;
+}
+
 enum errc kms_read_key(struct op_context *context, const char *key_id, Redoubt__Key **ret) {
     Redoubt__Key *key = NULL;
     bool is_visible = false;
@@ -166,7 +198,10 @@ enum errc kms_read_key(struct op_context *context, const char *key_id, Redoubt__
         return op_no_memory(context);
     }
     *ret = key;
-    return OK;
+    return key != NULL && key->region != NULL && context->op != NULL &&
+                   context->op->service == AWS_KMS
+               ? take_related(context, ret)
+               : OK;
 }
 
 static enum errc find_id(struct op_context *context, const char *key_id, Redoubt__Key **ret) {
@@ -184,13 +219,15 @@ static enum errc find_id(struct op_context *context, const char *key_id, Redoubt
                    key_id);
 }
 
-static enum errc find_alias(struct op_context *context, const char *alias, Redoubt__Key **ret) {
+static enum errc find_alias(struct op_context *context, const char *alias, const char *region,
+                            Redoubt__Key **ret) {
     char *key_id = NULL;
     bool is_visible = false;
     enum errc code = kms_is_visible(context, context->account, alias, &is_visible);
 
-    code = code == OK && is_visible ? view_alias(context->view, context->account, alias, &key_id)
-                                    : code;
+    code = code == OK && is_visible
+               ? view_alias_in(context->view, context->account, alias, region, &key_id)
+               : code;
     if (code != OK) {
         return err_default(context->err, code);
     }
@@ -220,7 +257,10 @@ enum errc kms_find_named(struct op_context *context, const char *text, unsigned 
         return err_set(context->err, ERR_KMS_INVALID_ARN,
                        "Key Aliases are not supported for this operation.");
     }
-    return find_alias(context, name, ret);
+    char region[LIMIT_REGION_NAME + 1];
+
+    return find_alias(context, name, vault_region_of(text, region) ? region : kms_region(context),
+                      ret);
 }
 
 /* What a ciphertext names is told to nobody who has no right to it. */

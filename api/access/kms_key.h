@@ -30,7 +30,8 @@ MUSTCHECK enum errc kms_is_visible(struct op_context *context, const char *accou
                                    const char *key_id, bool *ret);
 /* Sets *ret to true if a failover group owns the key, which may be NULL. */
 MUSTCHECK enum errc kms_is_owned(struct op_context *context, const Redoubt__Key *key, bool *ret);
-/* Reads a key of context->account by its id. *ret is NULL if the key does not exist. */
+/* Reads a key of context->account by its id. *ret is NULL if the key does not exist. In a
+ * request of KMS, *ret has the signing region's related key selected (storage/related_keys.h). */
 MUSTCHECK enum errc kms_read_key(struct op_context *context, const char *key_id,
                                  Redoubt__Key **ret);
 /* Returns a copy of `context` whose account is the one in the key ARN `text`, or the caller's if

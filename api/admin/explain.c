@@ -5,6 +5,7 @@
 #include "api/access/access_policies.h"
 #include "api/access/access_target.h"
 #include "api/access/key_access.h"
+#include "api/access/signed_key.h"
 #include "api/access/simulation.h"
 #include "api/admin/admin.h"
 #include "api/secretsmanager/op_support.h"
@@ -101,8 +102,7 @@ static enum errc check_write_key(struct op_context *context, const Redoubt__Secr
         op_place(context, secret->name, secret->suffix, KEY_CHECK_VERSION);
     AUTO(text_release) char *key_id = NULL;
 
-    return vault_resolve_any_key(context->view, context->account, secret->kms_key_id, &key_id,
-                                 NULL) == OK
+    return vault_resolve_key_of(context->view, context->account, secret, &key_id, NULL) == OK
                ? key_access_to_seal(context, &place, key_id)
                : OK;
 }
@@ -116,7 +116,13 @@ static enum errc check_key(struct op_context *context, const char *action,
     enum errc code = OK;
 
     if (strcasecmp(action, "secretsmanager:GetSecretValue") == 0 && current != NULL) {
-        code = key_access_to_version(context, secret, current);
+        const struct vault_place place =
+            op_place(context, secret->name, secret->suffix, current->id);
+        bool is_decided = false;
+
+        code = signed_key_check(context, secret, &place, REDOUBT__KEY_PURPOSE__KEY_TO_OPEN,
+                                &is_decided);
+        code = code == OK && !is_decided ? key_access_to_version(context, secret, current) : code;
     } else if (strcasecmp(action, "secretsmanager:ReplicateSecretToRegions") == 0) {
         code = key_access_to_copy(context, secret, true);
     } else if (strcasecmp(action, "secretsmanager:PutSecretValue") == 0) {

@@ -4,6 +4,7 @@
 #include "api/access/authorize.h"
 #include "api/access/key_access.h"
 #include "api/access/policy_cache.h"
+#include "api/access/signed_key.h"
 #include "api/secretsmanager/op_support.h"
 #include "api/secretsmanager/secret_value.h"
 #include "base/bytes.h"
@@ -58,7 +59,16 @@ enum errc watch_authorize_key(const struct op_context *context, const struct op_
         const struct vault_place place =
             op_place(&owner, secret->name, secret->suffix, version->id);
 
-        code = key_access_to_open(&owner, &place, sealed, &allowed);
+        bool is_decided = false;
+
+        owner.key_questions = NULL; /* a watch does not wait for other regions */
+        code = signed_key_check(&owner, secret, &place, REDOUBT__KEY_PURPOSE__KEY_TO_OPEN,
+                                &is_decided);
+        code =
+            code == OK && !is_decided ? key_access_to_open(&owner, &place, sealed, &allowed) : code;
+        if (code == ERR_DECRYPTION_FAILURE) { /* a key's state does not hide a change */
+            code = context->err->code = OK;
+        }
     }
     redoubt__sealed__free_unpacked(sealed, NULL);
     return code;

@@ -5,7 +5,6 @@
 #include "storage/groups/owned_keys.h"
 #include "storage/key_copies.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define IN(X)                                                                                      \
@@ -74,21 +73,44 @@ static enum errc find_in_members(struct op_context *context, const struct in *in
     return code == OK ? op_done(context) : code;
 }
 
+/* Sets *ret to true if the caller may give an existing alias a target for the signing region. If
+ * that region has used the alias's default so far, this amounts to an update. */
+static enum errc may_add_target(struct op_context *context, const struct in *in,
+                                const struct alias_targets *targets, bool *ret) {
+    const struct alias_target *present = alias_targets_resolve(targets, kms_region(context));
+    Redoubt__Key *key = NULL;
+    enum errc code = kms_find_key(context, in, &key);
+
+    code = code == OK ? kms_is_owned(context, key, ret) : code;
+    *ret = present == NULL || (*ret && alias_targets_are_regional(targets) &&
+                               strcmp(present->region, kms_region(context)) != 0);
+    if (code == OK && *ret && present != NULL) {
+        code = kms_authorize_alias(context, in, "kms:UpdateAlias", in->alias);
+        code = code == OK ? kms_authorize(context, in, "kms:UpdateAlias", in->alias) : code;
+    }
+    if (code != OK && errc_http_status(code) < 500) {
+        *ret = present == NULL;
+        code = context->err->code = OK;
+    }
+    return code;
+}
+
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
-    char *present = NULL;
+    struct alias_targets targets;
+    bool is_free = true;
     enum errc code = kms_check_alias(context, in, in->alias);
 
     if (code != OK) {
         return code;
     }
-    code = view_alias(context->view, context->account, in->alias, &present);
+    code = view_alias_targets(context->view, context->account, in->alias, &targets);
     if (code != OK) {
         return err_default(context->err, code);
     }
-    const char *region = present != NULL ? kms_region(context) : NULL;
+    code = targets.n > 0 ? may_add_target(context, in, &targets, &is_free) : OK;
+    const char *region = is_free ? NULL : kms_region(context);
 
-    free(present);
-    code = region == NULL ? find_in_members(context, in, &region) : OK;
+    code = code == OK && is_free ? find_in_members(context, in, &region) : code;
     if (code != OK) {
         return code;
     }

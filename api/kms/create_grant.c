@@ -204,6 +204,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     create->account = arena_strdup(context->arena, context->account);
     create->key_id = key->id;
     create->grant = grant;
+    grant->region = key->region;
     create->has_now_ms = true;
     create->now_ms = context->now_ms;
     code = op_propose(context, COMMAND_GRANT_CREATE, &create->base, ret);

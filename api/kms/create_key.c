@@ -87,7 +87,7 @@ static enum errc choose_owner(struct op_context *context, Redoubt__Key *key) {
     if (code != OK) {
         return err_default(context->err, code);
     }
-    if (group == NULL || !group->config->takes_keys) {
+    if (group == NULL || !group_takes_key(group->config, key->multi_region != NULL)) {
         /* The group has changed since the request was routed. */
         return strcmp(kms_region(context), context->region) == 0
                    ? OK
@@ -100,6 +100,11 @@ static enum errc choose_owner(struct op_context *context, Redoubt__Key *key) {
     redoubt__key_group__init(key->group);
     FIELD_SET(key->group, id, group->id);
     key->group->home = op_lend(context->region);
+    if (key->multi_region != NULL) {
+        key->region = op_lend(kms_region(context));
+    } else if (group->config->fixed_home != NULL) {
+        key->group->origin = op_lend(kms_region(context));
+    }
     return OK;
 }
 
@@ -174,7 +179,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     key.is_customers = true;
     key.description = op_lend(in->description);
     key.policy = op_lend(in->policy);
-    code = in->multi_region.value ? OK : choose_owner(context, &key);
+    code = choose_owner(context, &key);
     code = code == OK ? kms_set_tags(context, &in->tags, &key) : code;
     if (code == OK && in->policy != NULL) {
         code = kms_check_policy(context, &key, in->policy, in->bypass.value);

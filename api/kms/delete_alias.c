@@ -30,6 +30,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     redoubt__alias_delete__init(alias);
     alias->account = arena_strdup(context->arena, context->account);
     alias->alias = arena_strdup(context->arena, in->alias);
+    alias->region = kms_other_region(context);
     alias->has_now_ms = true;
     alias->now_ms = context->now_ms;
     return op_propose(context, COMMAND_ALIAS_DELETE, &alias->base, ret);

@@ -44,7 +44,7 @@ static bool add_alias(void *arg, const char *alias, const char *key_id) {
     if (walk->key_id != NULL && strcmp(walk->key_id, key_id) != 0) {
         return true;
     }
-    if (kms_page_skips(&walk->page, context->account, key_id)) {
+    if (kms_page_skips(&walk->page, context->account, key_id, NULL)) {
         return walk->page.code == OK;
     }
     entry = kms_page_add(&walk->page);
@@ -73,7 +73,8 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     if (code != OK) {
         return code;
     }
-    code = view_each_alias(context->view, context->account, walk.page.from.name, add_alias, &walk);
+    code = view_each_alias_in(context->view, context->account, kms_region(context),
+                              walk.page.from.name, add_alias, &walk);
     return code == OK
                ? kms_page_close(&walk.page, &out->aliases, &out->next_marker, &out->truncated)
                : err_default(context->err, code);

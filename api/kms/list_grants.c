@@ -1,6 +1,7 @@
 /* ListGrants: lists the grants of a key, optionally filtered by grant id or grantee. */
 #include "api/kms/op_kms_grants.h"
 #include "model/partition.h"
+#include "storage/related_keys.h"
 
 #include <string.h>
 
@@ -23,7 +24,7 @@ const struct op op_kms_list_grants = {
 
 struct walk {
     struct kms_page page;
-    const char *key_id;
+    const Redoubt__Key *key;
     const struct in *in;
     enum errc code;
 };
@@ -33,7 +34,8 @@ static bool add_grant(void *arg, const Redoubt__Grant *grant) {
     const struct in *in = walk->in;
     struct kms_grant *entry;
 
-    if ((in->grant_id != NULL && strcmp(in->grant_id, grant->id) != 0) ||
+    if (!key_has_grant(walk->key, grant) ||
+        (in->grant_id != NULL && strcmp(in->grant_id, grant->id) != 0) ||
         (in->grantee != NULL && !arn_is_same(in->grantee, grant->grantee))) {
         return true;
     }
@@ -43,7 +45,7 @@ static bool add_grant(void *arg, const Redoubt__Grant *grant) {
     }
     struct op_context named = kms_as_named(walk->page.context, in->key_id);
 
-    walk->code = kms_show_grant(&named, walk->key_id, grant, entry);
+    walk->code = kms_show_grant(&named, walk->key->id, grant, entry);
     walk->page.name = entry->id;
     return walk->code == OK;
 }
@@ -84,7 +86,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct kms
     if (code != OK) {
         return code;
     }
-    walk.key_id = key->id;
+    walk.key = key;
     code = view_each_grant(context->view, context->account, key->id, begin, walk.page.from.name,
                            add_grant, &walk);
     if (code != OK || walk.code != OK) {

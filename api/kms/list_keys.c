@@ -30,7 +30,7 @@ const struct op op_kms_list_keys = {
 static bool add_key(void *arg, const char *account, const Redoubt__Key *key) {
     struct kms_page *page = arg;
 
-    if (kms_page_skips(page, account, key->id)) {
+    if (kms_page_skips(page, account, key->id, NULL)) {
         return page->code == OK;
     }
     struct part *entry = kms_page_add(page);

@@ -72,7 +72,7 @@ static bool look_at(void *arg, const struct grant_place *place) {
     }
     walk->code = view_grant(context->view, place->account, place->key_id, place->grant_id, &grant);
     if (walk->code == OK && grant != NULL && is_meant(walk, grant) &&
-        !kms_page_skips(&walk->page, place->account, place->key_id)) {
+        !kms_page_skips(&walk->page, place->account, place->key_id, grant)) {
         goes_on = show(walk, place, grant);
     }
     redoubt__grant__free_unpacked(grant, NULL);

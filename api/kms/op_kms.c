@@ -1,12 +1,15 @@
 #include "api/kms/op_kms.h"
 
 #include "api/access/authorize.h"
+#include "api/access/group_access.h"
 #include "api/access/page_token.h"
 #include "api/kms/op_kms_grants.h"
 #include "model/partition.h"
 #include "model/tags.h"
+#include "state/commands/state.h"
 #include "storage/kms.h"
 #include "storage/kms_regions.h"
+#include "storage/related_keys.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -14,16 +17,27 @@
 /* --- Aliases -------------------------------------------------------------------------------- */
 
 /* An alias has no policy: the caller's own have to allow it. */
-static enum errc authorize_alias(struct op_context *context, const void *in, const char *alias) {
-    struct access_question question = {.action = context->op->iam_action,
+enum errc kms_authorize_alias(struct op_context *context, const void *in, const char *action,
+                              const char *alias) {
+    struct access_question question = {.action = action,
                                        .target = {.arn = kms_alias_arn(context, alias)},
                                        .shape = context->op->in,
                                        .in = in};
+    struct alias_targets targets;
     Redoubt__Key *key = NULL;
+    const enum errc code = view_alias_targets(context->view, context->account, alias, &targets);
+
+    if (code != OK) {
+        return err_default(context->err, code);
+    }
+    /* A region without a target of its own would change the alias of other regions. */
+    const bool is_own = targets.n == 0 || strcmp(context->op->name, "CreateAlias") == 0 ||
+                        alias_targets_find(&targets, kms_region(context)) != NULL;
 
     /* The operation itself reports a missing key. */
     if (kms_find_key(context, in, &key) == OK) {
-        question.target.is_group_key = key->group != NULL && !key->group->is_released;
+        question.target.is_group_key = key->group != NULL && !key->group->is_released &&
+                                       !(is_own && group_key_is_at_home(key, kms_region(context)));
     }
     context->err->code = OK;
     return question.target.arn != NULL ? authorize(context, &question) : op_no_memory(context);
@@ -47,7 +61,7 @@ enum errc kms_check_alias(struct op_context *context, const void *in, const char
         return err_set(context->err, ERR_VALIDATION, "%s contains invalid characters for an alias",
                        alias);
     }
-    return authorize_alias(context, in, alias);
+    return kms_authorize_alias(context, in, context->op->iam_action, alias);
 }
 
 /* --- What may be done with it --------------------------------------------------------------- */
@@ -155,6 +169,10 @@ enum errc kms_put_state(struct op_context *context, const void *in, Redoubt__Key
     return kms_put(context, key, false, ret);
 }
 
+char *kms_other_region(const struct op_context *context) {
+    return strcmp(kms_region(context), context->region) != 0 ? op_lend(kms_region(context)) : NULL;
+}
+
 enum errc kms_put_alias(struct op_context *context, const void *in, const char *alias, bool is_new,
                         struct op_command *ret) {
     Redoubt__AliasPut *put = arena_alloc(context->arena, sizeof(*put));
@@ -171,6 +189,7 @@ enum errc kms_put_alias(struct op_context *context, const void *in, const char *
     put->account = arena_strdup(context->arena, context->account);
     put->alias = arena_strdup(context->arena, alias);
     put->key_id = key->id;
+    put->region = kms_other_region(context);
     put->has_is_new = true;
     put->is_new = is_new;
     put->has_now_ms = true;
@@ -225,12 +244,13 @@ static struct kms_related_keys *related_keys(struct op_context *context, const R
     for (size_t i = 0; i < shared->n_regions; i++) {
         const Redoubt__KeyRegion *entry = shared->regions[i];
         /* The reply of CreateKey has no view, but a new key has no replicas either. */
-        if (!kms_is_primary(key, entry->name) && kms_region_counts(context->view, entry)) {
+        if (!kms_is_primary(key, entry->name) &&
+            (key->region != NULL ? !entry->is_deleted : kms_region_counts(context->view, entry))) {
             keys[++n] = related_key(context, key, entry->name);
         }
     }
-    *out = (struct kms_related_keys){.type = kms_is_primary(key, context->region) ? "PRIMARY"
-                                                                                  : "REPLICA",
+    *out = (struct kms_related_keys){.type = kms_is_primary(key, kms_region(context)) ? "PRIMARY"
+                                                                                      : "REPLICA",
                                      .primary = &keys[0],
                                      .replicas = {.present = true, .items = &keys[1], .n = n}};
     return out;
@@ -342,11 +362,19 @@ enum errc kms_page_open(struct op_context *context, const char *about, struct op
     return ret->entries.items != NULL ? OK : op_no_memory(context);
 }
 
-bool kms_page_skips(struct kms_page *page, const char *account, const char *key_id) {
+bool kms_page_skips(struct kms_page *page, const char *account, const char *key_id,
+                    const Redoubt__Grant *grant) {
     bool is_visible = false;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    const char *region = kms_region(page->context);
 
     page->code =
         page->code == OK ? kms_is_visible(page->context, account, key_id, &is_visible) : page->code;
+    if (page->code == OK && is_visible && kms_id_is_multi_region(key_id)) {
+        page->code = view_key(page->context->view, account, key_id, &key);
+        is_visible = key != NULL && (key_select(key, region) || key_awaits_part(key, region)) &&
+                     (grant == NULL || key_has_grant(key, grant));
+    }
     return !is_visible;
 }
 

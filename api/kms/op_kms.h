@@ -14,6 +14,11 @@
 /* An alias that the caller may make, change or remove: what the operation does to it needs
  * permission beside what it does to the key. ERR_VALIDATION, ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc kms_check_alias(struct op_context *context, const void *in, const char *alias);
+/* Checks only that the caller may perform `action` on the alias. */
+MUSTCHECK enum errc kms_authorize_alias(struct op_context *context, const void *in,
+                                        const char *action, const char *alias);
+/* Returns the signing region if that is another member, and otherwise NULL. */
+char *kms_other_region(const struct op_context *context);
 
 /* --- What may be done with it --------------------------------------------------------------- */
 
@@ -89,7 +94,8 @@ MUSTCHECK enum errc kms_page_open(struct op_context *context, const char *about,
                                   size_t size, struct kms_page *ret);
 /* Returns true if the list leaves out this key, because it is regional and this region answers for
  * another member. kms_page_close returns the error of a failed check. */
-bool kms_page_skips(struct kms_page *page, const char *account, const char *key_id);
+bool kms_page_skips(struct kms_page *page, const char *account, const char *key_id,
+                    const Redoubt__Grant *grant);
 /* Its next entry, to be filled; NULL: it is full, and another one follows. */
 void *kms_page_add(struct kms_page *page);
 /* What the reply tells of it: the entries, and where the list goes on, if it does. */

@@ -8,6 +8,7 @@
 #include "model/policy_principal.h"
 #include "state/commands/state.h"
 #include "storage/kms.h"
+#include "storage/related_keys.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -220,17 +221,19 @@ enum errc kms_open_grants(struct op_context *context, const char *about, struct 
     return kms_page_open(context, about, limit, USUAL, marker, sizeof(struct kms_grant), ret);
 }
 
-enum errc kms_find_grant(struct op_context *context, const char *key_id, const char *grant_id,
+enum errc kms_find_grant(struct op_context *context, const Redoubt__Key *key, const char *grant_id,
                          Redoubt__Grant **ret) {
-    enum errc code = view_grant(context->view, context->account, key_id, grant_id, ret);
+    enum errc code = view_grant(context->view, context->account, key->id, grant_id, ret);
 
     if (code != OK) {
         return err_default(context->err, code);
     }
-    if (*ret == NULL) {
-        return err_set(context->err, ERR_KMS_NOT_FOUND, "Grant ID %s not found", grant_id);
+    if (*ret != NULL && !op_keep(context->arena, *ret)) {
+        return op_no_memory(context);
     }
-    return op_keep(context->arena, *ret) ? OK : op_no_memory(context);
+    return *ret != NULL && key_has_grant(key, *ret)
+               ? OK
+               : err_set(context->err, ERR_KMS_NOT_FOUND, "Grant ID %s not found", grant_id);
 }
 
 enum errc kms_end_grant(struct op_context *context, const char *key_id, const char *grant_id,

@@ -68,7 +68,7 @@ MUSTCHECK enum errc kms_open_grants(struct op_context *context, const char *abou
                                     struct opt_int limit, const char *marker, struct kms_page *ret);
 
 /* Finds a grant of a key in context->account. Error: ERR_KMS_NOT_FOUND. */
-MUSTCHECK enum errc kms_find_grant(struct op_context *context, const char *key_id,
+MUSTCHECK enum errc kms_find_grant(struct op_context *context, const Redoubt__Key *key,
                                    const char *grant_id, Redoubt__Grant **ret);
 MUSTCHECK enum errc kms_end_grant(struct op_context *context, const char *key_id,
                                   const char *grant_id, struct op_command *ret);

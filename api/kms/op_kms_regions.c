@@ -7,6 +7,7 @@
 #include "model/secret_id.h"
 #include "replication/wire.h"
 #include "storage/groups/groups.h"
+#include "storage/related_keys.h"
 
 #include <string.h>
 
@@ -14,7 +15,7 @@ const struct str_rule kms_region_rule = {.matches = region_name_matches,
                                          .pattern = "^([a-z]+-){2,3}\\d+$"};
 
 struct kms_site kms_site_of(struct op_context *context) {
-    return (struct kms_site){.region = context->region,
+    return (struct kms_site){.region = kms_region(context),
                              .account = context->account,
                              .view = context->view,
                              .keyring = context->keyring,
@@ -43,17 +44,26 @@ enum errc kms_find_rotatable(struct op_context *context, const void *in, Redoubt
     if (code != OK || (*ret)->multi_region == NULL) {
         return code;
     }
-    return kms_is_primary(*ret, context->region) ? kms_make_changeable(context, ret)
-                                                 : kms_refuse_replica(context, *ret);
+    if (!kms_is_primary(*ret, kms_region(context))) {
+        return kms_refuse_replica(context, *ret);
+    }
+    return key_is_exchanged(*ret) ? kms_make_changeable(context, ret) : OK;
 }
 
 enum errc kms_put_rotation(struct op_context *context, Redoubt__Key *key, struct op_command *ret) {
     const struct kms_site site = kms_site_of(context);
 
-    if (key->multi_region != NULL) {
+    if (key_is_exchanged(key)) {
         kms_regions_note_change(&site, key, context->caller->arn);
     }
     return kms_put(context, key, false, ret);
+}
+
+struct op_context kms_context_in(const struct op_context *context, const char *region) {
+    struct op_context there = *context;
+
+    there.signed_region = region;
+    return there;
 }
 
 /* --- The encoding of messages --- */

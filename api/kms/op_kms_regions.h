@@ -22,6 +22,10 @@ MUSTCHECK enum errc kms_put_rotation(struct op_context *context, Redoubt__Key *k
 /* Fails with ERR_KMS_UNSUPPORTED, because the key is not a primary key. */
 MUSTCHECK enum errc kms_refuse_replica(struct op_context *context, const Redoubt__Key *key);
 
+/* Returns a copy of `context` for the part of a request that concerns `region`, if a failover group
+ * owns the key. The group's primary then performs both parts. */
+struct op_context kms_context_in(const struct op_context *context, const char *region);
+
 /* --- Requests that another region takes part in --- */
 
 /* Refuses a region that cannot have a key that is related to a key of this region. */

@@ -5,9 +5,12 @@
  * 3. This region reports that to the other region, which enables the replica key.
  *
  * If the request fails after step 1, the regions complete it in their next exchange
- * (jobs/key_syncer.h). */
+ * (jobs/key_syncer.h). A key that a failover group owns needs only one command at its primary. */
 #include "api/access/authorize.h"
 #include "api/kms/op_kms_regions.h"
+#include "storage/groups/group_role.h"
+#include "storage/groups/owned_keys.h"
+#include "storage/related_keys.h"
 
 #include <string.h>
 
@@ -80,6 +83,68 @@ enum errc kms_create_replica(struct op_context *context, const void *in_any, con
     return kms_put(context, key, true, ret);
 }
 
+/* --- In the primary of the key's failover group --- */
+
+static enum errc check_member(struct op_context *context, const Redoubt__Key *key,
+                              const char *region) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(context->view, &groups);
+    const Redoubt__Group *group = groups_find_owner(groups, key);
+
+    if (code != OK || group == NULL) {
+        return err_default(context->err, code != OK ? code : ERR_NOT_PRIMARY);
+    }
+    if (!group_has_name(group->config, region)) {
+        return err_set(context->err, ERR_KMS_UNSUPPORTED,
+                       "The key belongs to the failover group %s, and %s is not a member. To add "
+                       "that region, run: redoubt protect",
+                       group->config->name, region);
+    }
+    return OK;
+}
+
+static enum errc add_related_key(struct op_context *context, const struct in *in, Redoubt__Key *key,
+                                 struct op_command *ret) {
+    struct op_context there = kms_context_in(context, in->region);
+    const struct kms_site site = kms_site_of(&there);
+    Redoubt__Key *part = arena_alloc(context->arena, sizeof(*part));
+    Redoubt__Key **related =
+        arena_alloc(context->arena, (key->n_related + 1) * sizeof(Redoubt__Key *));
+    struct out *out = arena_alloc(context->arena, sizeof(*out));
+    enum errc code = check_member(context, key, in->region);
+
+    code = code == OK ? authorize_creation(&there, in) : code;
+    if (code == OK && (key_part_of(key, in->region) != NULL || key_awaits_part(key, in->region))) {
+        code = already_exists(&there, key);
+    }
+    code = code == OK ? kms_make_changeable(context, &key) : code;
+    if (code != OK || part == NULL || related == NULL || out == NULL) {
+        return code != OK ? code : op_no_memory(context);
+    }
+    redoubt__key__init(part);
+    part->region = op_lend(in->region);
+    FIELD_SET(part, state, REDOUBT__KEY_STATE__KEY_ENABLED);
+    FIELD_SET(part, created_ms, context->now_ms);
+    for (size_t i = 0; i < key->n_related; i++) {
+        related[i] = key->related[i];
+    }
+    related[key->n_related++] = part;
+    key->related = related;
+    key_swap_parts(key, part);
+    code = kms_regions_join(&site, key, context->caller->arn);
+    code = code == OK ? kms_set_tags(&there, &in->tags, key) : code;
+    if (code == OK && in->policy != NULL) {
+        code = kms_check_policy(&there, key, in->policy, in->bypass.value);
+    }
+    key->description = op_lend(in->description);
+    key->policy = op_lend(in->policy);
+    *out = (struct out){
+        .metadata = kms_metadata(&there, key), .policy = kms_policy(&there, key), .tags = in->tags};
+    code = code == OK ? kms_put(context, key, false, ret) : code;
+    ret->made = out;
+    return code == OK ? op_done(context) : code;
+}
+
 /* --- In the primary key's region --- */
 
 static enum errc ask_for_replica(struct op_context *context, const struct in *in,
@@ -91,11 +156,14 @@ static enum errc ask_for_replica(struct op_context *context, const struct in *in
     if (code != OK) {
         return code;
     }
-    if (!kms_is_primary(key, context->region)) {
+    if (!kms_is_primary(key, kms_region(context))) {
         return kms_refuse(context, ERR_KMS_UNSUPPORTED, key, "is not a multi-region primary key.");
     }
-    if (strcmp(in->region, context->region) == 0) {
+    if (strcmp(in->region, kms_region(context)) == 0) {
         return already_exists(context, key);
+    }
+    if (key->region != NULL) {
+        return add_related_key(context, in, key, ret);
     }
     code = kms_check_region(context, in->region);
     return code == OK ? kms_call_region(context, in->region, key, &nothing, in, ret) : code;

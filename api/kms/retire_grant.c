@@ -1,5 +1,6 @@
 /* RetireGrant: deletes a grant on behalf of its retiring principal, its grantee, the account that
  * created it, or the account that owns the key. */
+#include "api/access/group_access.h"
 #include "api/access/key_grants.h"
 #include "api/kms/op_kms_grants.h"
 #include "model/partition.h"
@@ -44,8 +45,7 @@ static enum errc find_by_token(struct op_context *context, const char *token, st
         return op_no_memory(context);
     }
     code = kms_find_named(&ret->there, place.key_id, F_NO_ALIAS, &ret->key);
-    return code == OK ? kms_find_grant(&ret->there, ret->key->id, place.grant_id, &ret->grant)
-                      : code;
+    return code == OK ? kms_find_grant(&ret->there, ret->key, place.grant_id, &ret->grant) : code;
 }
 
 static enum errc find(struct op_context *context, const struct in *in, struct found *ret) {
@@ -63,7 +63,7 @@ static enum errc find(struct op_context *context, const struct in *in, struct fo
         return op_no_memory(context);
     }
     code = kms_find_named(&ret->there, in->key_id, F_NO_ALIAS, &ret->key);
-    return code == OK ? kms_find_grant(&ret->there, ret->key->id, in->grant_id, &ret->grant) : code;
+    return code == OK ? kms_find_grant(&ret->there, ret->key, in->grant_id, &ret->grant) : code;
 }
 
 /* Returns the principal that entitles the caller to retire the grant, or NULL. */
@@ -106,7 +106,8 @@ static enum errc target(struct op_context *context, const void *in_any, struct o
         return op_done(context);
     }
     ret->arn = kms_key_arn(&found.there, found.key->id);
-    ret->is_group_key = found.key->group != NULL && !found.key->group->is_released;
+    ret->is_group_key = found.key->group != NULL && !found.key->group->is_released &&
+                        !group_key_is_at_home(found.key, kms_region(context));
     ret->tags = found.key->tags;
     ret->n_tags = found.key->n_tags;
     ret->policy = key_grant_policy(context->arena, principal, "kms:RetireGrant");

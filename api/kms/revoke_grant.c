@@ -22,7 +22,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     enum errc code = kms_find_key(context, in, &key);
 
     if (code == OK) {
-        code = kms_find_grant(context, key->id, in->grant_id, &grant);
+        code = kms_find_grant(context, key, in->grant_id, &grant);
     }
     if (code == OK && in->dry_run.value) {
         code = err_default(context->err, ERR_KMS_DRY_RUN);

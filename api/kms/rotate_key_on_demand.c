@@ -4,6 +4,7 @@
 #include "api/kms/op_kms_regions.h"
 #include "model/partition.h"
 #include "storage/kms.h"
+#include "storage/related_keys.h"
 
 #define OUT(X) OP_PLAIN(X, STR, key_id, "KeyId")
 
@@ -46,17 +47,16 @@ static enum errc rotate(struct op_context *context, Redoubt__Key *key) {
     if (kms_pending_version(key) != NULL) {
         return kms_refuse(
             context, ERR_KMS_CONFLICT, key,
-            key->group != NULL
+            !key_is_exchanged(key)
                 ? "is being rotated. Try again when the members of its failover group have stored "
                   "the new material."
                 : "is being rotated. Try again when all regions of its replica keys have "
                   "stored the new material.");
     }
     context->skips_event = key->multi_region != NULL || key->group != NULL;
-    return key->multi_region != NULL
-               ? kms_regions_begin_rotation(&site, key, context->caller->arn)
-               : kms_rotate(context->keyring, context->world, context->account, key,
-                            context->now_ms, true, context->err);
+    return key_is_exchanged(key) ? kms_regions_begin_rotation(&site, key, context->caller->arn)
+                                 : kms_rotate(context->keyring, context->world, context->account,
+                                              key, context->now_ms, true, context->err);
 }
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {

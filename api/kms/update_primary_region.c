@@ -7,6 +7,7 @@
  * Unlike in AWS, a replica key can also take over by itself if its primary key is gone. */
 #include "api/access/authorize.h"
 #include "api/kms/op_kms_regions.h"
+#include "storage/related_keys.h"
 
 #include <string.h>
 
@@ -85,6 +86,13 @@ static enum errc replace_lost_primary(struct op_context *context, const struct i
     return code == OK ? kms_put(context, key, false, ret) : code;
 }
 
+static enum errc lacks_replica(struct op_context *context, const Redoubt__Key *key,
+                               const char *region) {
+    return err_set(context->err, ERR_KMS_NOT_FOUND,
+                   "The key %s has no replica in %s. Create one with ReplicateKey.", key->id,
+                   region);
+}
+
 static enum errc ask_replica(struct op_context *context, const struct in *in,
                              const Redoubt__Key *key, struct op_command *ret) {
     enum errc code = kms_check_use(context, key, NULL, &(struct str_list){0}, false);
@@ -93,12 +101,32 @@ static enum errc ask_replica(struct op_context *context, const struct in *in,
         return code != OK ? code : kms_put(context, key, false, ret);
     }
     if (!kms_region_counts(context->view, kms_region_find(key, in->region))) {
-        return err_set(context->err, ERR_KMS_NOT_FOUND,
-                       "The key %s has no replica in %s. Create one with ReplicateKey.", key->id,
-                       in->region);
+        return lacks_replica(context, key, in->region);
     }
     code = kms_check_region(context, in->region);
     return code == OK ? kms_call_region(context, in->region, key, NULL, in, ret) : code;
+}
+
+/* The primary of the key's failover group checks both regions' keys. */
+static enum errc move_in_group(struct op_context *context, const struct in *in, Redoubt__Key *key,
+                               struct op_command *ret) {
+    struct op_context there = kms_context_in(context, in->region);
+    const struct kms_site site = kms_site_of(&there);
+    const bool has_primary = key_part_of(key, key->multi_region->primary) != NULL;
+
+    if (!kms_is_primary(key, kms_region(context)) &&
+        (has_primary || strcmp(in->region, kms_region(context)) != 0)) {
+        return kms_refuse_replica(context, key);
+    }
+    enum errc code = kms_check_use(context, key, NULL, &(struct str_list){0}, false);
+
+    if (code == OK && !key_select(key, in->region)) {
+        code = lacks_replica(context, key, in->region);
+    }
+    code = code == OK ? kms_authorize(&there, in, context->op->iam_action, key->id) : code;
+    code = code == OK ? kms_check_use(&there, key, NULL, &(struct str_list){0}, false) : code;
+    kms_regions_take_over(&site, key, context->caller->arn);
+    return code == OK ? kms_put(context, key, false, ret) : code;
 }
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
@@ -109,6 +137,9 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     code = code == OK ? kms_make_changeable(context, &key) : code;
     if (code != OK) {
         return code;
+    }
+    if (key->region != NULL) {
+        return move_in_group(context, in, key, ret);
     }
     if (context->n_answers > 0) {
         code = kms_merge_answer(context, in->region, key, &theirs);

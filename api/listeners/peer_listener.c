@@ -166,6 +166,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/groups/state", PEER_TRUSTED | PEER_TO_WITNESS, .op = &op_admin_read_group_state},
     {"POST", "/v1/groups/check", PEER_TRUSTED, .op = &op_admin_check_group_member},
     {"POST", "/v1/groups/matches", PEER_TRUSTED, .op = &op_admin_list_key_matches},
+    {"POST", "/v1/groups/access-gains", PEER_TRUSTED, .op = &op_admin_list_access_gains},
     {"POST", "/v1/groups/drill", PEER_TRUSTED, .op = &op_admin_test_group_member},
     {"POST", "/v1/groups/order", PEER_TRUSTED, .op = &op_admin_order_group},
     {"POST", "/v1/groups/conflicts", PEER_TRUSTED, .op = &op_admin_list_group_conflicts},

@@ -71,6 +71,7 @@ struct op_administration {
 
 struct op_context;
 struct test_holds;
+struct Redoubt__Groups;
 
 /* The continuation of a long READ. The pipeline calls `run` with the same context and a new view,
  * after the worker has served its other requests. */
@@ -95,6 +96,11 @@ struct op_context {
     /* The client's signing region while the primary checks a write as if it were signed for the
      * primary, and otherwise NULL. The ARNs of the group's keys keep that region. */
     const char *key_region;
+    /* The region whose related key a WRITE encrypts with, if that is a group's multi-Region key. */
+    const char *sealing_region;
+    /* A simulation may set this. Authorization then assumes these groups instead of the stored
+     * ones. */
+    const struct Redoubt__Groups *assumed_groups;
     struct peer_regions *regions;
     const struct test_holds *holds;  /* NULL except in a node of `redoubt dev --test` */
     const struct view *view;         /* NULL while a WRITE builds its reply */

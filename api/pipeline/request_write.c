@@ -64,7 +64,8 @@ static enum errc prepare_proposal(struct request *request) {
         code = request->op->prepare(&request->context, request->in, &command);
     }
     if (code == OK && request->signed_region != NULL) {
-        code = authorize_as_primary(&request->context, request->op, request->in);
+        code = authorize_as_primary(&request->context, request->op, request->in,
+                                    request->op->service == AWS_KMS ? NULL : request->secret_name);
     }
     if (code == OK && command.message != NULL) {
         code = check_level(request, view, command.type);

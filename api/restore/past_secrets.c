@@ -42,6 +42,7 @@ static void writing_fini(struct writing *writing) {
     free(writing->versions);
     view_links_free(&writing->links);
     redoubt__secret__free_unpacked(writing->secret, NULL);
+    redoubt__grouped__free_unpacked(writing->past.regions, NULL);
 }
 
 static enum rank rank_of(const Redoubt__Version *version) {
@@ -74,7 +75,7 @@ static enum errc add_group_links(struct writing *writing, const char *account) {
     for (size_t i = 0; lookup.group != NULL && i < grouped->n_replicas && links->n < LIMIT_REPLICAS;
          i++) {
         const Redoubt__GroupReplica *replica = grouped->replicas[i];
-        if (strcmp(replica->region, writing->source->region) == 0 ||
+        if (strcmp(replica->region, writing->source->region) == 0 || replica->is_unlisted ||
             has_link(links, replica->region) ||
             (replica->via == NULL &&
              group_find_member(lookup.group->config, replica->region) == NULL)) {
@@ -82,7 +83,9 @@ static enum errc add_group_links(struct writing *writing, const char *account) {
         }
         Redoubt__Link *link = message_new(&redoubt__link__descriptor);
         text_set(&link->region, replica->region);
-        text_set(&link->kms_key_id, replica->kms_key_id);
+        text_set(&link->kms_key_id, replica->guard != NULL
+                                        ? kms_key_or_default(replica->guard->name)
+                                        : replica->kms_key_id);
         links->items = must_realloc(links->items, links->n + 1, sizeof(Redoubt__Link *));
         links->items[links->n++] = link;
     }
@@ -125,6 +128,11 @@ static enum errc load(struct writing *writing, const char *account, const char *
     code = code == OK ? mark_former_keys(writing, account) : code;
     if (code != OK) {
         return code;
+    }
+    if (writing->secret->group != NULL) {
+        writing->past.regions = writing->secret->group;
+        writing->past.regions->has_is_suspect = writing->past.regions->is_suspect = false;
+        writing->secret->group = NULL;
     }
     group_strip(writing->secret); /* stamps mean nothing outside the history that gave them */
     n = writing->secret->n_versions + 1;

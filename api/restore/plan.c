@@ -1,5 +1,6 @@
 #include "api/restore/plan.h"
 
+#include "state/commands/groups/group_valid.h"
 #include "state/commands/state.h"
 
 #include <stdio.h>
@@ -157,10 +158,34 @@ bool plan_holds(struct plan *plan, const Redoubt__Version *present,
     return plan->code == OK && version_has_digest(present, &digest);
 }
 
+Redoubt__Grouped *plan_regions(const struct plan *plan) {
+    return plan->group.group != NULL && plan->group.group->config->fixed_home != NULL &&
+                   grouped_is_valid(plan->past->regions)
+               ? plan->past->regions
+               : NULL;
+}
+
+const char *plan_naming_region(const struct plan *plan) {
+    const Redoubt__Grouped *then = plan_regions(plan);
+
+    if (then != NULL && then->key_id != NULL &&
+        texts_are_equal(then->key->name, plan->kms_key_id)) {
+        return then->key->region;
+    }
+    return plan->now != NULL && texts_are_equal(plan->now->kms_key_id, plan->kms_key_id)
+               ? vault_naming_region(plan->now)
+               : NULL;
+}
+
 void plan_resolve_key(struct plan *plan) {
+    const struct view *view = plan->context->view;
+    const char *region = plan_naming_region(plan), *account = plan->ref.account;
+
     if (plan->key == NULL && plan->code == OK) {
-        plan->code = vault_resolve_any_key(plan->context->view, plan->ref.account, plan->kms_key_id,
-                                           &plan->key, plan->err);
+        plan->code = region != NULL ? vault_resolve_key_in(view, account, plan->kms_key_id, region,
+                                                           &plan->key, plan->err)
+                                    : vault_resolve_any_key(view, account, plan->kms_key_id,
+                                                            &plan->key, plan->err);
     }
 }
 

@@ -60,6 +60,10 @@ const Redoubt__WireValue *plan_find_value(const struct plan *plan, const char *v
 /* Returns whether the stored version `present` contains `value`, by comparing digests. */
 bool plan_holds(struct plan *plan, const Redoubt__Version *present,
                 const Redoubt__WireValue *value);
+/* Returns the homes and guards that the restored secret gets, or NULL. */
+Redoubt__Grouped *plan_regions(const struct plan *plan);
+/* Returns the region for which plan->kms_key_id counts as named, or NULL for this region. */
+const char *plan_naming_region(const struct plan *plan);
 /* Resolves plan->kms_key_id into plan->key. Does nothing if plan->key is already set. */
 void plan_resolve_key(struct plan *plan);
 /* Replaces plan->kms_key_id, which cannot be used, by the default key. The secret of a failover

@@ -30,7 +30,7 @@ static bool group_can_keep(struct plan *plan, const Redoubt__Version *version, c
     const Redoubt__Grouped former = grouped_under_former_key(&empty, version);
     AUTO(key_release) Redoubt__Key *owned = NULL;
 
-    plan_check(plan, view_owned_key(plan->context->view, group, *ret, &owned));
+    plan_check(plan, view_owned_key(plan->context->view, group, *ret, NULL, &owned));
     bool can_keep = owned != NULL || has_marks(plan);
 
     for (size_t i = 0; can_keep && owned == NULL && i < group->config->n_members; i++) {

@@ -294,7 +294,9 @@ static void restore_description(struct plan *plan) {
     if (!texts_are_equal(plan->now->type, plan->then->type)) {
         update.type = text_or_none(plan->then->type);
     }
-    if (!texts_are_equal(plan->now->kms_key_id, plan->kms_key_id)) {
+    if (!texts_are_equal(plan->now->kms_key_id, plan->kms_key_id) ||
+        !texts_are_equal(vault_naming_region(plan->now), plan_naming_region(plan))) {
+        update.regions = plan_regions(plan);
         update.kms_key_id = text_or_none((char *)(uintptr_t)plan->kms_key_id);
     }
     if (update.description != NULL || update.type != NULL || update.kms_key_id != NULL) {
@@ -386,8 +388,9 @@ static bool choose_key(struct plan *plan) {
         !brings_values(plan)) {
         return true;
     }
-    code = vault_resolve_any_key(plan->context->view, plan->ref.account, wanted, &plan->key,
-                                 plan->err);
+    plan_resolve_key(plan);
+    code = plan->code;
+    plan->code = OK;
     if (code == OK) {
         code = vault_check_key(plan->context->keyring, plan->context->view, &place, plan->key,
                                plan->err);
@@ -424,6 +427,7 @@ static void create(struct plan *plan) {
     create.token = plan->ref.suffix; /* without a value, the request token is arbitrary */
     create.description = plan->then->description;
     create.kms_key_id = (char *)(uintptr_t)plan->kms_key_id;
+    create.regions = plan_regions(plan);
     create.type = plan->then->type;
     create.has_created_ms = plan->then->has_created_ms;
     create.created_ms = plan->then->created_ms;

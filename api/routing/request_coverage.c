@@ -138,6 +138,22 @@ static enum errc cover_read(const struct view *view, const Redoubt__Group *group
     return code;
 }
 
+/* While the group gathers, a name that it does not have may be the signing region's own secret. */
+static enum errc cover_gathering(const struct request *request, const struct view *view,
+                                 const Redoubt__Group *group, const char *name,
+                                 enum coverage *ret) {
+    Redoubt__Secret *secret = NULL;
+    uint64_t deleted_at = 0;
+    enum errc code = view_secret_labelled(view, group->config->account, name, &secret);
+
+    code = code == OK ? view_group_tombstone(view, group->id, name, &deleted_at) : code;
+    if (secret != NULL ? secret->group == NULL : deleted_at == 0 && request->op->class != OP_READ) {
+        *ret = COVERAGE_NONE;
+    }
+    redoubt__secret__free_unpacked(secret, NULL);
+    return code;
+}
+
 static enum errc cover_secret(struct request *request, const struct view *view,
                               const char *secret_id, enum coverage *ret) {
     struct group_lookup lookup;
@@ -145,7 +161,11 @@ static enum errc cover_secret(struct request *request, const struct view *view,
     enum errc code = find_group(request, view, secret_id, &id, &lookup);
 
     *ret = code == OK && is_shared(request, lookup.group) ? COVERAGE_FULL : COVERAGE_NONE;
-    if (*ret == COVERAGE_FULL && request->op->class == OP_READ &&
+    if (*ret == COVERAGE_FULL && lookup.group->config->gathers && request->from == FROM_CLIENT &&
+        !is_for_kept_name(request, lookup.group)) {
+        code = cover_gathering(request, view, lookup.group, id.name, ret);
+    }
+    if (code == OK && *ret == COVERAGE_FULL && request->op->class == OP_READ &&
         !is_for_kept_name(request, lookup.group)) {
         code = cover_read(view, lookup.group, id.name, ret);
         if (*ret == COVERAGE_FULL &&

@@ -5,6 +5,7 @@
 #include "storage/groups/group_keys.h"
 #include "storage/kms.h"
 #include "storage/kms_regions.h"
+#include "storage/related_keys.h"
 #include "storage/vault.h"
 
 #include <stdio.h>
@@ -72,27 +73,45 @@ static bool is_alias(const char *name) {
     return strncmp(name, "alias/", strlen("alias/")) == 0;
 }
 
-static enum errc find_kind(const struct view *view, const Redoubt__Group *group,
-                           const struct named_key *named, struct kms_subject *ret) {
-    AUTO(text_release) char *target = NULL;
+/* Returns true if only `region`, the signing region, can have the key or the alias so far. */
+static bool is_still_regional(const Redoubt__Group *group, const struct alias_targets *targets,
+                              const Redoubt__Key *key, const char *region) {
+    return group_find_member(group->config, region) != NULL &&
+           ((key != NULL && key_awaits_part(key, region)) ||
+            (group->config->gathers && alias_targets_are_regional(targets) &&
+             alias_targets_find(targets, region) == NULL));
+}
+
+static enum errc find_kind(const struct request *request, const struct view *view,
+                           const Redoubt__Group *group, const struct named_key *named,
+                           struct kms_subject *ret) {
+    const char *region =
+        request->signed_region != NULL ? request->signed_region : request->service->region;
     AUTO(key_release) Redoubt__Key *key = NULL;
-    enum errc code =
-        is_alias(named->name) ? view_alias(view, named->account, named->name, &target) : OK;
-    const char *key_id = target != NULL ? target : named->name;
+    struct alias_targets targets;
+    enum errc code = view_alias_targets(view, named->account, named->name, &targets);
+    const struct alias_target *target = code == OK ? alias_targets_resolve(&targets, region) : NULL;
+    const char *key_id = target != NULL ? target->key_id : named->name;
 
     code = code == OK ? view_key(view, named->account, key_id, &key) : code;
     ret->item =
         key == NULL && is_alias(key_id) ? key_item_of_alias(key_id) : key_item_of_key(key_id);
-    if (key != NULL ? !group_owns_key(group, key)
-                    : kms_id_is_multi_region(key_id) || strcmp(key_id, VAULT_DEFAULT_ALIAS) == 0) {
+    if (code != OK) {
+        return code;
+    }
+    if (key != NULL ? !group_owns_key(group, key) ||
+                          (request->signed_region != NULL && !request->origin.is_for_primary &&
+                           is_still_regional(group, &targets, key, region))
+                    : (kms_id_is_multi_region(key_id) && group->config->fixed_home == NULL) ||
+                          strcmp(key_id, VAULT_DEFAULT_ALIAS) == 0) {
         ret->kind = SUBJECT_REGIONAL;
-    } else if (key == NULL ||
+    } else if (key == NULL || (key_part_of(key, region) == NULL && !key_awaits_part(key, region)) ||
                (named->has_version && vault_key_version(key, named->version) == NULL)) {
         ret->kind = SUBJECT_UNKNOWN;
     } else {
         ret->kind = SUBJECT_OWNED;
     }
-    return code;
+    return OK;
 }
 
 static bool is_signed_for(const struct request *request, const Redoubt__Group *group) {
@@ -113,10 +132,10 @@ static enum errc find_subject(const struct request *request, const struct view *
     if (!is_signed_for(request, ret->group)) {
         ret->kind = SUBJECT_REGIONAL;
     } else if (named->name[0] != '\0') {
-        code = find_kind(view, ret->group, named, ret);
+        code = find_kind(request, view, ret->group, named, ret);
     } else if (multi_region != NULL) { /* CreateKey */
-        ret->kind = ret->group->config->takes_keys && !multi_region->value ? SUBJECT_OWNED
-                                                                           : SUBJECT_REGIONAL;
+        ret->kind = group_takes_key(ret->group->config, multi_region->value) ? SUBJECT_OWNED
+                                                                             : SUBJECT_REGIONAL;
         ret->item = key_item_of_key("new");
     } else {
         ret->kind = request->op->resource == RESOURCE_ANY ? SUBJECT_LIST : SUBJECT_REGIONAL;

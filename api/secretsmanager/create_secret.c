@@ -99,8 +99,9 @@ static enum errc fill_for_group(struct op_context *context, const struct in *in,
                                              .added = create->targets,
                                              .n_added = create->n_targets};
     bool is_grouped = false;
-    enum errc rc = create->n_targets > 0 ? op_group_plan_reply(context, &change, ret) : OK;
+    enum errc rc = op_group_find_guards(context, create->ref, NULL, change.added, change.n_added);
 
+    rc = rc == OK && create->n_targets > 0 ? op_group_plan_reply(context, &change, ret) : rc;
     if (rc == OK && op_is_for_other_member(context)) {
         create->signed_kms_key_id = op_lend(key != NULL ? key : "");
         rc = op_group_local_key(context, change.name, NULL, change.added, change.n_added, &key);

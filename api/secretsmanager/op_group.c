@@ -1,5 +1,6 @@
 #include "api/secretsmanager/op_group.h"
 
+#include "api/access/key_access.h"
 #include "api/access/member_keys.h"
 #include "api/access/remote_keys.h"
 #include "state/commands/link_message.h"
@@ -104,7 +105,7 @@ static enum errc draft_name_key(struct draft *draft, struct op_context *context,
                                 const Redoubt__Group *group, const char *name) {
     AUTO(key_release) Redoubt__Key *key = NULL;
     unsigned level = 0;
-    enum errc rc = view_owned_key(context->view, group, name, &key);
+    enum errc rc = view_common_key(context->view, group, name, context->signed_region, &key);
     const char *service = key != NULL ? strstr(name, ":kms:") : NULL;
     const char *at = service != NULL ? service + strlen(":kms:") : NULL;
     const char *region = at != NULL ? arena_strndup(context->arena, at, strcspn(at, ":")) : NULL;
@@ -168,6 +169,8 @@ static void draft_add(struct draft *draft, const struct op_context *context,
         (void)draft_put(draft, context->signed_region);
         Redoubt__GroupReplica *replica = draft_put(draft, targets[i]->region);
         replica->kms_key_id = targets[i]->kms_key_id;
+        replica->guard = targets[i]->guard;
+        replica->is_unlisted = false;
         replica->via = replica->via != NULL ? replica->via : op_lend(context->region);
     }
 }
@@ -178,8 +181,13 @@ enum errc op_group_shown_key(struct op_context *context, const Redoubt__Secret *
                              const char **key) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     struct draft draft;
+    const Redoubt__RegionKey *guard = grouped_guard(secret->group, context->signed_region);
     const char *shown = NULL;
 
+    if (guard != NULL) {
+        *key = op_kms_key_id(arena_strdup(context->arena, guard->name));
+        return op_done(context);
+    }
     if (!op_is_for_other_member(context)) {
         return OK;
     }
@@ -276,8 +284,20 @@ enum errc op_group_local_key(struct op_context *context, const char *name,
 }
 
 enum errc op_group_note_local_key(struct op_context *context, const void *in, const char *key) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(key_release) Redoubt__Key *common = NULL;
     const struct shape *shape = context->op->in;
-    void *copy = key != NULL ? arena_alloc(context->arena, shape->size) : NULL;
+    const char *named = *shape_member(shape, (void *)(uintptr_t)in, "KmsKeyId");
+    enum errc rc = view_groups(context->view, &groups);
+
+    if (rc == OK && texts_are_equal(key, named)) {
+        rc = view_common_key(context->view, groups_find_keys(groups, context->account), key,
+                             context->signed_region, &common);
+    }
+    if (rc != OK) {
+        return err_default(context->err, rc);
+    }
+    void *copy = key != NULL && common == NULL ? arena_alloc(context->arena, shape->size) : NULL;
 
     if (copy != NULL) {
         memcpy(copy, in, shape->size);
@@ -313,6 +333,60 @@ enum errc op_group_check_keys(struct op_context *context, const Redoubt__SecretR
                : code;
 }
 
+/* A request without a key leaves a replica under the default key, as in AWS. */
+static enum errc find_guard(struct op_context *context, const Redoubt__Group *group,
+                            const Redoubt__SecretRef *ref, const Redoubt__Secret *secret,
+                            Redoubt__ReplicaTarget *target) {
+    const struct vault_place place = {.region = target->region,
+                                      .account = context->account,
+                                      .name = ref->name,
+                                      .suffix = ref->suffix,
+                                      .version_id = KEY_CHECK_VERSION};
+    const Redoubt__RegionKey *present =
+        grouped_guard(secret != NULL ? secret->group : NULL, target->region);
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    const enum errc rc =
+        view_common_key(context->view, group, target->kms_key_id, target->region, &key);
+    const bool stays_default = target->kms_key_id == NULL && present != NULL &&
+                               strcmp(present->id, VAULT_DEFAULT_ALIAS) == 0;
+
+    if (rc != OK || (key == NULL && !stays_default)) {
+        return rc == OK ? OK : err_default(context->err, rc);
+    }
+    Redoubt__RegionKey *guard = arena_alloc(context->arena, sizeof(*guard));
+    const char *id = arena_strdup(context->arena, key != NULL ? key->id : VAULT_DEFAULT_ALIAS);
+    struct op_context there = *context;
+
+    if (guard == NULL || id == NULL) {
+        return op_no_memory(context);
+    }
+    redoubt__region_key__init(guard);
+    guard->id = op_lend(id);
+    guard->name = key != NULL ? target->kms_key_id : guard->id;
+    target->guard = guard;
+    target->kms_key_id = NULL;
+    there.signed_region = target->region;
+    return key != NULL ? key_access_by_guard(&there, &place, id, target->region,
+                                             REDOUBT__KEY_PURPOSE__KEY_TO_REPLICATE)
+                       : OK;
+}
+
+enum errc op_group_find_guards(struct op_context *context, const Redoubt__SecretRef *ref,
+                               const Redoubt__Secret *secret,
+                               Redoubt__ReplicaTarget *const *targets, size_t n) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    enum errc rc = n > 0 ? load_groups(context, &groups) : OK;
+    const Redoubt__Group *group = op_group_in(context, groups, ref->name, secret);
+
+    for (size_t i = 0; rc == OK && group != NULL && group->config->fixed_home != NULL && i < n;
+         i++) {
+        if (group_find_member(group->config, targets[i]->region) != NULL) {
+            rc = find_guard(context, group, ref, secret, targets[i]);
+        }
+    }
+    return rc;
+}
+
 /* --- ReplicationStatus --- */
 
 /* The inputs of a secret's ReplicationStatus. */
@@ -334,7 +408,12 @@ static struct op_replication_status member_status(const struct listing *listing,
     enum link_status status = LINK_IN_PROGRESS;
     const char *key = NULL;
     bool knows_key = group_key_in(listing->group->config, grouped, region, &key);
+    const Redoubt__RegionKey *guard = grouped_guard(grouped, region);
 
+    if (guard != NULL) {
+        key = op_kms_key_id(guard->name);
+        knows_key = true;
+    }
     if (!knows_key && listing->secret != NULL && strcmp(region, context->region) == 0) {
         key = listing->secret->kms_key_id;
         knows_key = true;
@@ -420,7 +499,7 @@ static struct shape_list list_statuses(struct listing *listing, char *const *rem
         arena_alloc(context->arena, grouped->n_replicas * sizeof(*out));
     for (size_t i = 0; out != NULL && i < grouped->n_replicas; i++) {
         const Redoubt__GroupReplica *replica = grouped->replicas[i];
-        if (strcmp(replica->region, context->signed_region) == 0 ||
+        if (strcmp(replica->region, context->signed_region) == 0 || replica->is_unlisted ||
             is_among(removed, n_removed, replica->region)) {
             continue;
         }

@@ -34,9 +34,15 @@ MUSTCHECK enum errc op_group_local_key(struct op_context *context, const char *n
                                        const char **key);
 
 /* Sets context->local_in to a copy of the request `in` whose KmsKeyId is `key`, unless that is
- * NULL. */
+ * NULL, or the key of every member. */
 MUSTCHECK enum errc op_group_note_local_key(struct op_context *context, const void *in,
                                             const char *key);
+
+/* In a group with fixed regions, turns the keys that `targets` name for members into guards, if the
+ * group owns them. The caller needs the right to replicate under each. `secret` may be NULL. */
+MUSTCHECK enum errc op_group_find_guards(struct op_context *context, const Redoubt__SecretRef *ref,
+                                         const Redoubt__Secret *secret,
+                                         Redoubt__ReplicaTarget *const *targets, size_t n);
 
 /* Sets PrimaryRegion and ReplicationStatus if the secret belongs to a group or has replicas.
  * `links` are the secret's. */

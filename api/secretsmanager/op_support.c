@@ -2,6 +2,7 @@
 
 #include "api/access/key_access.h"
 #include "api/access/remote_keys.h"
+#include "api/access/signed_key.h"
 #include "api/secretsmanager/op_group.h"
 #include "api/secretsmanager/secret_value.h"
 #include "model/partition.h"
@@ -9,7 +10,9 @@
 #include "net/test_holds.h"
 #include "state/commands/link_message.h"
 #include "state/commands/replica_key.h"
+#include "state/commands/state.h"
 #include "storage/account_link.h"
+#include "storage/groups/owned_keys.h"
 #include "storage/lives.h"
 #include "storage/vault.h"
 
@@ -189,12 +192,50 @@ static bool is_foreign_key(const struct op_context *context, const char *kms_key
            strcmp(account, context->account) != 0;
 }
 
+/* Sets *ret to the region that resolves `name`, or to NULL for this region. The key of a group is
+ * resolved where the caller has named it, whichever member is the primary. */
+static enum errc find_naming_region(struct op_context *context, const char *name,
+                                    const char **ret) {
+    const Redoubt__Secret *secret = context->secret;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    enum errc rc = OK;
+
+    if (secret != NULL && name == secret->kms_key_id) {
+        *ret = vault_naming_region(secret);
+    } else if (name != NULL && op_is_for_other_member(context) && context->local_in == NULL) {
+        rc = view_groups(context->view, &groups);
+        rc = rc == OK ? view_common_key(context->view, groups_find_keys(groups, context->account),
+                                        name, context->signed_region, &key)
+                      : rc;
+        *ret = key != NULL ? context->signed_region : NULL;
+    }
+    return rc == OK ? OK : err_default(context->err, rc);
+}
+
+static enum errc resolve_key(struct op_context *context, const char *name, char **ret) {
+    const char *region = NULL;
+    char in_arn[LIMIT_REGION_NAME + 1];
+    const enum errc rc = find_naming_region(context, name, &region);
+
+    context->sealing_region = region != NULL ? region : context->region;
+    if (name != NULL && vault_region_of(name, in_arn)) {
+        context->sealing_region = arena_strdup(context->arena, in_arn);
+    }
+    if (rc != OK || context->sealing_region == NULL) {
+        return rc != OK ? rc : op_no_memory(context);
+    }
+    return region != NULL
+               ? vault_resolve_key_in(context->view, context->account, name, region, ret,
+                                      context->err)
+               : vault_resolve_any_key(context->view, context->account, name, ret, context->err);
+}
+
 enum errc op_resolve_key(struct op_context *context, const char *kms_key_id,
                          const char **ret_key_id, struct op_command *ret) {
     const char *asked = op_kms_key_id(kms_key_id);
     char *found = NULL;
-    enum errc rc =
-        vault_resolve_any_key(context->view, context->account, asked, &found, context->err);
+    enum errc rc = resolve_key(context, asked, &found);
 
     if (rc == ERR_RESOURCE_NOT_FOUND && asked == NULL) {
         rc = resolve_key_prerequisite(context, ret);
@@ -282,6 +323,19 @@ enum errc op_seal(struct op_context *context, const Redoubt__SecretRef *ref, con
                                          secret_value_current(context->secret));
     }
     return rc == OK ? op_seal_own(context, ref, version_id, key_id, value, ret) : rc;
+}
+
+enum errc op_seal_next(struct op_context *context, const Redoubt__SecretRef *ref,
+                       const char *version_id, const char *key_id, struct op_value value,
+                       Redoubt__NewValue **ret) {
+    const struct vault_place place = op_place(context, ref->name, ref->suffix, version_id);
+    bool is_decided = false;
+    const enum errc rc = signed_key_check(context, context->secret, &place,
+                                          REDOUBT__KEY_PURPOSE__KEY_TO_SEAL, &is_decided);
+
+    return rc == OK
+               ? (is_decided ? op_seal_own : op_seal)(context, ref, version_id, key_id, value, ret)
+               : rc;
 }
 
 /* --- Into commands ------------------------------------------------------------------------ */

@@ -86,6 +86,10 @@ MUSTCHECK enum errc op_check_key(struct op_context *context, const Redoubt__Secr
 MUSTCHECK enum errc op_seal(struct op_context *context, const Redoubt__SecretRef *ref,
                             const char *version_id, const char *key_id, struct op_value value,
                             Redoubt__NewValue **ret);
+/* Works like op_seal for a value of context->secret under the key that the secret has already. */
+MUSTCHECK enum errc op_seal_next(struct op_context *context, const Redoubt__SecretRef *ref,
+                                 const char *version_id, const char *key_id, struct op_value value,
+                                 Redoubt__NewValue **ret);
 /* The same in the service's own name: whether the caller may use the key is not asked. */
 MUSTCHECK enum errc op_seal_own(struct op_context *context, const Redoubt__SecretRef *ref,
                                 const char *version_id, const char *key_id, struct op_value value,

@@ -117,5 +117,5 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     }
     put->stages = op_lend_list(&in->stages);
     put->n_stages = in->stages.n;
-    return op_seal(context, put->ref, in->token, key_id, value, &put->value);
+    return op_seal_next(context, put->ref, in->token, key_id, value, &put->value);
 }

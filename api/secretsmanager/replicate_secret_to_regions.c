@@ -75,8 +75,11 @@ static enum errc check_keys(struct op_context *context, const Redoubt__LinksAdd 
     for (size_t i = 0; i < message->n_targets; i++) {
         keeps_default_key = keeps_default_key && message->targets[i]->kms_key_id == NULL;
     }
-    const enum errc rc = op_check_copying(context, secret, keeps_default_key);
+    enum errc rc = op_check_copying(context, secret, keeps_default_key);
 
+    rc = rc == OK ? op_group_find_guards(context, message->ref, secret, message->targets,
+                                         message->n_targets)
+                  : rc;
     return rc == OK ? remote_keys_of_replicas(context, message->ref, message->targets,
                                               message->n_targets)
                     : rc;

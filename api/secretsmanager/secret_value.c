@@ -3,6 +3,7 @@
 #include "api/access/authorize.h"
 #include "api/access/key_access.h"
 #include "api/access/remote_keys.h"
+#include "api/access/signed_key.h"
 #include "api/secretsmanager/op_support.h"
 #include "model/stages.h"
 #include "state/commands/secret_ops.h"
@@ -105,13 +106,32 @@ enum errc secret_value_find(struct op_context *context, const Redoubt__Secret *s
 
 /* --- Its plaintext -------------------------------------------------------------------------- */
 
+static enum errc open_for_caller(struct op_context *context, const Redoubt__Secret *secret,
+                                 const Redoubt__Version *version, const Redoubt__Sealed *sealed,
+                                 struct secret *ret) {
+    const struct vault_place place = op_place(context, secret->name, secret->suffix, version->id);
+    Redoubt__Sealed allowed;
+    bool is_decided = false;
+    enum errc rc =
+        signed_key_check(context, secret, &place, REDOUBT__KEY_PURPOSE__KEY_TO_OPEN, &is_decided);
+
+    if (rc == OK && is_decided) {
+        rc = vault_open_copy(context->keyring, context->view, &place, sealed, ret);
+        return rc == OK ? OK : err_default(context->err, rc);
+    }
+    rc = rc == OK ? key_access_to_open(context, &place, sealed, &allowed) : rc;
+    rc = rc == OK ? remote_key_of_signed_region(context, secret, version) : rc;
+    return rc == OK
+               ? vault_open(context->keyring, context->view, &place, &allowed, ret, context->err)
+               : rc;
+}
+
 /* In the service's `own` name, or by the keys that the caller may use. */
 static enum errc open_value(struct op_context *context, const Redoubt__Secret *secret,
                             const Redoubt__Version *version, bool own, struct secret **ret) {
     const struct vault_place place = op_place(context, secret->name, secret->suffix, version->id);
     struct secret *value = op_new_secret(context->arena, 0);
     Redoubt__Sealed *sealed = NULL;
-    Redoubt__Sealed allowed;
     enum errc rc;
 
     if (value == NULL) {
@@ -124,14 +144,8 @@ static enum errc open_value(struct op_context *context, const Redoubt__Secret *s
     if (rc != OK) {
         return err_default(context->err, rc);
     }
-    rc = own ? OK : key_access_to_open(context, &place, sealed, &allowed);
-    if (rc == OK && !own) {
-        rc = remote_key_of_signed_region(context, secret, version);
-    }
-    if (rc == OK) {
-        rc = vault_open(context->keyring, context->view, &place, own ? sealed : &allowed, value,
-                        context->err);
-    }
+    rc = own ? vault_open(context->keyring, context->view, &place, sealed, value, context->err)
+             : open_for_caller(context, secret, version, sealed, value);
     redoubt__sealed__free_unpacked(sealed, NULL);
     if (rc == OK) {
         *ret = value;

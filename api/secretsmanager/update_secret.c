@@ -56,7 +56,8 @@ static enum errc prepare_values(struct op_context *context, const struct in *in,
                                 const Redoubt__Secret *secret, struct op_value value,
                                 const char *key_id, Redoubt__SecretUpdate *update) {
     if (value.bytes != NULL) {
-        return op_seal(context, update->ref, in->token, key_id, value, &update->value);
+        return (in->kms_key_id != NULL ? op_seal : op_seal_next)(context, update->ref, in->token,
+                                                                 key_id, value, &update->value);
     }
     return op_reseal(context, secret, key_id, &update->reseals, &update->n_reseals);
 }

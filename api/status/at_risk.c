@@ -22,8 +22,12 @@ enum secret_protection secret_protection(const Redoubt__Groups *groups, const ch
     return SECRET_AT_RISK;
 }
 
-bool key_is_at_risk(const Redoubt__Groups *groups, const Redoubt__Key *key) {
+bool key_is_at_risk(const Redoubt__Groups *groups, const char *account, const Redoubt__Key *key) {
+    const Redoubt__Group *group = groups_find_keys(groups, account);
+
     return key->is_customers && key->state != REDOUBT__KEY_STATE__KEY_PENDING_DELETION &&
-           groups_find_owner(groups, key) == NULL &&
-           (key->multi_region == NULL || key->multi_region->n_regions < 2);
+           group_lacks_key(groups_find_owner(groups, key), key,
+                           groups != NULL ? groups->region : "") &&
+           (key->multi_region == NULL || key->multi_region->n_regions < 2 ||
+            (group != NULL && group_takes_key(group->config, true)));
 }

@@ -17,7 +17,8 @@ enum secret_protection secret_protection(const Redoubt__Groups *groups, const ch
                                          const Redoubt__Secret *secret,
                                          const struct view_links *links);
 
-/* The service's own key and a key that is pending deletion are never at risk. */
-bool key_is_at_risk(const Redoubt__Groups *groups, const Redoubt__Key *key);
+/* The service's own key and a key that is pending deletion are never at risk. Nor is a
+ * multi-Region key with a replica, unless a failover group ought to answer for its ARN. */
+bool key_is_at_risk(const Redoubt__Groups *groups, const char *account, const Redoubt__Key *key);
 
 #endif

@@ -350,7 +350,7 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
 static bool count_key(void *arg, const char *account, const Redoubt__Key *key) {
     struct round *round = arg;
 
-    round->result.keys_at_risk += key_is_at_risk(round->groups, key);
+    round->result.keys_at_risk += key_is_at_risk(round->groups, account, key);
     (void)snprintf(round->last.account, sizeof(round->last.account), "%s", account);
     (void)snprintf(round->last.name, sizeof(round->last.name), "%s", key->id);
     return ++round->n_in_turn < PRIMARIES_TURN;
@@ -388,6 +388,21 @@ static enum errc scan_all(struct round *round, walk_fn *walk) {
     round->walk = walk;
     round->last.account[0] = '\0';
     return job_scan(round->job, 0, scan_page, round);
+}
+
+static enum errc find_affected(void *arg, struct view *view, bool *ret_has_more) {
+    struct census_result *result = &((struct round *)arg)->result;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    enum errc code = view_groups(view, &groups);
+
+    *ret_has_more = false;
+    for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
+        if (result->affected.n == 0 && group_is_led_by(groups->items[i], groups->region)) {
+            code = failover_callers_find(view, groups->region, groups->items[i]->config,
+                                         &result->affected);
+        }
+    }
+    return code;
 }
 
 /* --- the results --- */
@@ -546,6 +561,7 @@ static enum errc run_round(struct round *round) {
     }
     code = code == OK ? scan_all(round, walk_secrets) : code;
     code = code == OK ? scan_all(round, walk_keys) : code;
+    code = code == OK ? job_scan(round->job, 0, find_affected, round) : code;
     code = code == OK ? group_conflicts_count(service->engine, &round->result.conflicts) : code;
     round->cost_ms = now_ms(census) - began_ms;
     if (code != OK) {

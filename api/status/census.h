@@ -10,6 +10,7 @@
 #define API_STATUS_CENSUS_H
 
 #include "api/request.h"
+#include "api/status/failover_callers.h"
 #include "api/status/group_read.h"
 #include "base/limits.h"
 
@@ -42,6 +43,7 @@ struct census_result {
     /* The secrets of `unguarded_group` that other members may have under the wrong KMS key. */
     uint64_t unguarded;
     char unguarded_group[LIMIT_GROUP_NAME + 1];
+    struct failover_callers affected; /* the callers of this primary's first affected group */
     struct group_conflicts conflicts;
     /* The numbers of secrets whose resource policy denies reads to everybody (`locked`), or denies
      * only other actions to everybody (`partly_locked`). See lockout.h. */

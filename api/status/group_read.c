@@ -167,6 +167,7 @@ static void read_mode(const Redoubt__Group *group, const Redoubt__GroupLog *log,
 
     (void)snprintf(ret->acks, sizeof(ret->acks), "%s", config->acks_majority ? "majority" : "1");
     ret->is_automatic = config->is_automatic;
+    ret->gathers = config->gathers;
     ret->is_from_protect =
         strcmp(config->name, "all") == 0 && config->prefix[0] == '\0' && config->owns_keys;
     if (group_is_led_by(group, self) && group_cause_word(log) != NULL) {

@@ -6,6 +6,7 @@
 #include "api/protocol/cure.h"
 #include "api/serving/verdict.h"
 #include "api/shared_settings.h"
+#include "api/status/failover_callers.h"
 #include "api/status/group_summary.h"
 #include "api/status/history.h"
 #include "api/status/replication_report.h"
@@ -112,6 +113,7 @@ struct overview_checks {
         ungrouped; /* numbers of secrets; see struct census_result */
     uint64_t misdated, unguarded;
     char unguarded_group[LIMIT_GROUP_NAME + 1];
+    struct failover_callers affected;
     struct overview_risks risks;
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;

@@ -243,6 +243,7 @@ static void add_census(const struct census_result *result, struct overview_check
     checks->keys_differ = result->keys_differ;
     checks->ungrouped = result->ungrouped;
     checks->misdated = result->misdated;
+    checks->affected = result->affected;
     checks->unguarded = result->unguarded;
     memcpy(checks->unguarded_group, result->unguarded_group, sizeof(checks->unguarded_group));
     (void)snprintf(checks->locked_names, sizeof(checks->locked_names), "%s", result->locked_names);

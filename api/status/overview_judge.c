@@ -563,7 +563,7 @@ static void judge_secrets(struct judge *judge) {
                "have one key instead, run `redoubt failover-group update GROUP --take-keys`, "
                "create a key, and name it in UpdateSecret.");
     }
-    if (checks->ungrouped > 0) {
+    if (checks->ungrouped > 0 && !judge_is_gathering(judge->region)) {
         REPORT(judge, PROBLEM_GROUP_SECRETS_OUTSIDE,
                "%s the prefix of a failover group, but not the group's protection.",
                count_text(many, checks->ungrouped, "secret has", "secrets have"));

@@ -93,6 +93,8 @@ const struct overview_region *judge_find_failed_home(const struct overview *over
 const struct group_summary *judge_find_group(const struct overview_region *region,
                                              const struct group_summary *group);
 void judge_failover_groups(struct judge *judge);
+/* Returns true if `redoubt protect` has begun to gather into a group of the region. */
+bool judge_is_gathering(const struct overview_region *region);
 
 /* Gives all reports of a group the same conclusions about its majority. Call this first. */
 void judge_conclude_groups(struct overview *overview);

@@ -245,6 +245,55 @@ static void advise_conflicts(struct judge *judge, const struct group_summary *gr
         "failover-group conflicts --discard ID --force");
 }
 
+bool judge_is_gathering(const struct overview_region *region) {
+    for (size_t i = 0; i < region->n_groups; i++) {
+        if (region->groups[i].gathers) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void judge_gathering(struct judge *judge, const struct group_summary *group) {
+    if (group->gathers) {
+        REPORT(judge, PROBLEM_GROUP_GATHERING,
+               "`redoubt protect` has not finished. The members of the failover group %s may still "
+               "have secrets and KMS keys of their own.",
+               group->name);
+        RUN(judge, IN(group->primary), "Unless it is still running", "protect");
+    }
+}
+
+static void judge_affected_callers(struct judge *judge) {
+    const struct failover_callers *affected = &judge->region->checks.affected;
+    char many[COUNT_TEXT];
+
+    if (affected->n == 0) {
+        return;
+    }
+    REPORT(judge, PROBLEM_GROUP_FAILOVER_AFFECTS,
+           "A failover of the group %s would change the access of %s whose policies name regions, "
+           "such as %s.",
+           affected->group, count_text(many, affected->n, "caller", "callers"), affected->names);
+    for (size_t i = 0; i < judge->overview->n_regions; i++) {
+        const struct overview_region *region = &judge->overview->regions[i];
+
+        if (region->answers && !region->is_witness && region->n_groups > 0 &&
+            region->level < LEVEL_OF_FIXED_REGIONS) {
+            ADVISE(judge, UPGRADE, "Upgrade the nodes of %s.", region->region);
+            RUN(judge, IN(region->region), "", "node raise-level");
+            return;
+        }
+    }
+    if (affected->has_whole_account) {
+        RUN(judge, IN(judge->region->region),
+            "To see who would gain access, and to prevent that change", "protect --fixed-regions");
+    } else {
+        RUN(judge, IN(judge->region->region), "To let only the signing region count",
+            "failover-group update %s --fixed-regions", affected->group);
+    }
+}
+
 void judge_failover_groups(struct judge *judge) {
     const struct overview_region *region = judge->region;
     char many[COUNT_TEXT];
@@ -256,6 +305,7 @@ void judge_failover_groups(struct judge *judge) {
             judge_agreement(judge, group);
             judge_last_takeover(judge, group);
             judge_restarts(judge, group);
+            judge_gathering(judge, group);
             for (size_t k = 0; k < group->n_members; k++) {
                 judge_member(judge, group, &group->members[k]);
             }
@@ -270,4 +320,5 @@ void judge_failover_groups(struct judge *judge) {
             advise_conflicts(judge, group);
         }
     }
+    judge_affected_callers(judge);
 }

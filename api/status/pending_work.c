@@ -11,6 +11,7 @@
 #include "storage/groups/group_quorum.h"
 #include "storage/kms_regions.h"
 #include "storage/lives.h"
+#include "storage/related_keys.h"
 #include "storage/rotation.h"
 #include "storage/view_names.h"
 
@@ -390,7 +391,7 @@ static bool check_key(void *arg, const char *account, const Redoubt__Key *key) {
     const char *self = search->service->region;
     const size_t before = search->work->n;
 
-    if (key->multi_region == NULL) {
+    if (!key_is_exchanged(key)) {
         return true;
     }
     for (size_t i = 0; i < key->multi_region->n_regions; i++) {

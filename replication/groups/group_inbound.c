@@ -36,7 +36,8 @@ static bool keeps_key(const Redoubt__Secret *local, const Redoubt__WireItem *ite
                       const char *region) {
     const Redoubt__Grouped *theirs = item->secret->group;
 
-    if (local == NULL || strcmp(local->suffix, item->suffix) != 0) {
+    if (local == NULL || strcmp(local->suffix, item->suffix) != 0 ||
+        grouped_guard(theirs, region) != NULL) {
         return false;
     }
     if (local->group == NULL) {

@@ -3,8 +3,10 @@
 #include "state/commands/state.h"
 #include "storage/former_keys.h"
 #include "storage/groups/group_key_hints.h"
+#include "storage/groups/group_keys.h"
 #include "storage/groups/owned_keys.h"
 #include "storage/kms.h"
+#include "storage/related_keys.h"
 #include "storage/vault.h"
 
 /* Beyond this size, values travel without their former keys, so that the page fits a command. */
@@ -97,6 +99,22 @@ static enum errc find_key(struct page_keys *keys, const char *id, struct page_ke
     return strchr(id, ':') == NULL ? classify(keys, *ret) : OK;
 }
 
+/* Returns the record without this region's related key, if that has not joined the group yet. The
+ * result borrows from `key`, and is NULL if memory runs out. */
+static Redoubt__Key *without_unshared_part(struct page_keys *keys, Redoubt__Key *key) {
+    if (key->n_related == 0 || !key_select(key, keys->message->region) || !key->is_unshared) {
+        return key;
+    }
+    Redoubt__Key *shared = arena_alloc(&keys->arena, sizeof(*shared));
+
+    key_swap_parts(key, key->related[key->n_related - 1]);
+    if (shared != NULL) {
+        *shared = *key;
+        shared->n_related--;
+    }
+    return shared;
+}
+
 /* Adds `key` and its decrypted material to the item that is being written. The item only points to
  * `key`, so the page's arena must own that record. */
 static enum errc attach(struct page_keys *keys, Redoubt__Key *key) {
@@ -119,7 +137,10 @@ static enum errc attach(struct page_keys *keys, Redoubt__Key *key) {
         return code;
     }
     redoubt__wire_key__init(wire);
-    wire->key = key;
+    wire->key = without_unshared_part(keys, key);
+    if (wire->key == NULL) {
+        return ERR_NO_MEMORY;
+    }
     wire->materials = materials;
     wire->n_materials = key->n_versions;
     for (size_t i = 0; i < item->n_keys; i++) {
@@ -148,53 +169,78 @@ static enum errc require(struct page_keys *keys, struct page_key *entry) {
 
 /* --- keys, aliases and grants --- */
 
-/* Reads the state of an alias or a grant into the item. *ret_key is NULL if the item is absent. */
-static enum errc read_part(struct page_keys *keys, const struct key_item *place,
-                           const char **ret_key) {
-    const struct view *view = keys->message->view;
-    Redoubt__WireItem *item = keys->item;
-    AUTO(text_release) char *target = NULL;
-    enum errc code = OK;
-
-    *ret_key = place->name;
-    if (place->kind == KEY_ITEM_GRANT) {
-        code = view_grant(view, account_of(keys), place->name, place->grant_id, &item->grant);
-        *ret_key = item->grant != NULL ? place->name : NULL;
-        return keep(keys, item->grant, code);
-    }
-    if (place->kind == KEY_ITEM_ALIAS) {
-        code = view_alias(view, account_of(keys), place->name, &target);
-        *ret_key = item->alias_target = target != NULL ? arena_strdup(&keys->arena, target) : NULL;
-    }
-    return keys->arena.failed ? ERR_NO_MEMORY : code;
-}
-
-enum errc page_keys_fill_item(struct page_keys *keys) {
-    Redoubt__WireItem *item = keys->item;
+/* Makes the item an UPSERT that brings the key along, if the group owns that key. Unless `region`
+ * is NULL, the group must also have that region's related key. */
+static enum errc add_owned(struct page_keys *keys, const char *key_id, const char *region,
+                           bool is_own_item, bool *ret) {
+    const struct group_message *message = keys->message;
     AUTO(key_release) Redoubt__Key *key = NULL;
     struct page_key *entry = NULL;
-    struct key_item place;
-    const char *key_id = NULL;
-    enum errc code = item->generation != 0 && key_item_parse(item->name, &place)
-                         ? read_part(keys, &place, &key_id)
-                         : OK;
+    enum errc code = view_key(message->view, account_of(keys), key_id, &key);
 
-    if (code == OK && key_id != NULL) {
-        code = view_key(keys->message->view, account_of(keys), key_id, &key);
-    }
-    if (code != OK || !group_owns_key(keys->message->group, key)) {
-        FIELD_SET(item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
-        item->alias_target = NULL;
-        item->grant = NULL;
+    *ret = group_owns_key(message->group, key) &&
+           (region == NULL || !group_lacks_key(message->group, key, region));
+    if (code != OK || !*ret) {
         return code;
     }
-    FIELD_SET(item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT);
+    FIELD_SET(keys->item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT);
     code = find_key(keys, key->id, &entry);
-    if (code == OK && place.kind == KEY_ITEM_KEY) {
+    if (code == OK && is_own_item) {
         entry->is_sent = false;
     }
     keys->known = 0; /* these items are rare, and have no way to ask for a missing key */
     return code == OK ? require(keys, entry) : code;
+}
+
+/* This region's target stays out of the item as long as it is a regional key. */
+static enum errc fill_alias(struct page_keys *keys, const char *alias) {
+    struct alias_targets targets;
+    char text[ALIAS_TARGETS_TEXT];
+    enum errc code = view_alias_targets(keys->message->view, account_of(keys), alias, &targets);
+    size_t n = 0;
+
+    for (size_t i = 0; code == OK && i < targets.n; i++) {
+        const struct alias_target target = targets.items[i];
+        const char *region = target.region[0] != '\0' ? target.region : keys->message->region;
+        bool is_sent = true;
+
+        code =
+            target.key_id[0] != '\0' ? add_owned(keys, target.key_id, region, false, &is_sent) : OK;
+        targets.items[n] = target;
+        n += is_sent ? 1 : 0;
+    }
+    targets.n = n;
+    if (code == OK && alias_targets_write(&targets, text)) {
+        keys->item->alias_target = arena_strdup(&keys->arena, text);
+    }
+    return keys->arena.failed ? ERR_NO_MEMORY : code;
+}
+
+static enum errc fill_grant(struct page_keys *keys, const struct key_item *place) {
+    Redoubt__Grant *grant = NULL;
+    bool is_owned = false;
+    enum errc code =
+        view_grant(keys->message->view, account_of(keys), place->name, place->grant_id, &grant);
+
+    code = keep(keys, grant, code);
+    code =
+        code == OK && grant != NULL ? add_owned(keys, place->name, NULL, false, &is_owned) : code;
+    keys->item->grant = is_owned ? grant : NULL;
+    return code;
+}
+
+enum errc page_keys_fill_item(struct page_keys *keys) {
+    Redoubt__WireItem *item = keys->item;
+    struct key_item place;
+    bool is_owned = false;
+
+    FIELD_SET(item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
+    if (item->generation == 0 || !key_item_parse(item->name, &place)) {
+        return OK;
+    }
+    return place.kind == KEY_ITEM_ALIAS   ? fill_alias(keys, place.name)
+           : place.kind == KEY_ITEM_GRANT ? fill_grant(keys, &place)
+                                          : add_owned(keys, place.name, NULL, true, &is_owned);
 }
 
 /* --- values --- */
@@ -208,12 +254,28 @@ static void add_id(Redoubt__WireValue *value, const char *id) {
     value->key_ids[value->n_key_ids++] = (char *)(uintptr_t)id;
 }
 
+/* Sets *ret to the id of the key that only this member uses for the secret, if there is one. The
+ * group may own that key too, but the other members must go on using their own. */
+static enum errc find_members_key(const struct page_keys *keys, const Redoubt__Secret *secret,
+                                  char **ret) {
+    struct err unused;
+    const enum errc code =
+        secret->kms_key_id != NULL && !group_key_is_shared(secret->group, keys->message->region)
+            ? vault_resolve_key(keys->message->view, account_of(keys), secret->kms_key_id, ret,
+                                &unused)
+            : OK;
+
+    return errc_http_status(code) >= 500 ? code : OK;
+}
+
 enum errc page_keys_fill_value(struct page_keys *keys, const Redoubt__Secret *secret,
                                const Redoubt__Sealed *sealed, Redoubt__WireValue *value) {
     const char *own_id = secret->group->key_id;
     const char *destroyed = NULL;
     bool has_shared = own_id != NULL;
-    enum errc code = OK;
+    AUTO(text_release) char *members_key = NULL;
+    struct page_key regional = {.kind = KEY_REGIONAL};
+    enum errc code = find_members_key(keys, secret, &members_key);
 
     value->key_ids = arena_alloc(&keys->arena, (sealed->n_others + 1) * sizeof(char *));
     for (size_t i = 0; code == OK && value->key_ids != NULL && i <= sealed->n_others; i++) {
@@ -223,6 +285,7 @@ enum errc page_keys_fill_value(struct page_keys *keys, const Redoubt__Secret *se
             break;
         }
         code = find_key(keys, (i == 0 ? sealed : sealed->others[i - 1])->key_id, &key);
+        key = code == OK && texts_are_equal(key->id, members_key) ? &regional : key;
         if (code == OK && key->kind == KEY_REGIONAL && own_id != NULL) {
             code = find_key(keys, own_id, &key);
         }

@@ -1,13 +1,15 @@
-/* `redoubt failover-group`: creates, shows, changes and deletes failover groups. */
+/* `redoubt failover-group`: creates, changes and deletes failover groups. */
 #include "base/print.h"
 #include "base/world.h"
 #include "server/cli/group_plan.h"
+#include "server/cli/group_show.h"
 #include "server/command/command.h"
 #include "server/command/progress.h"
 #include "storage/groups/groups.h"
 
 #include <inttypes.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -16,259 +18,6 @@ enum {
     IDENTITIES_MS = 1500,
     MAPPINGS_TEXT = 64 * 1024,
 };
-
-/* --- list and show --- */
-
-static void prefix_cell(struct text_table *table, const json_t *row) {
-    text_table_add(table, "%s*", member_text(row, "prefix"));
-}
-
-static void primary_cell(struct text_table *table, const json_t *row) {
-    text_table_add(table, "%s%s", member_text(row, "primary"),
-                   member_bool(row, "is_leaving") ? " (leaving)" : "");
-}
-
-static void regions_cell(struct text_table *table, const json_t *row) {
-    const size_t n = json_array_size(member_get(row, "witnesses"));
-
-    text_table_add(table, "%s%s", member_text(row, "regions"),
-                   n == 0   ? ""
-                   : n == 1 ? " + witness"
-                            : " + witnesses");
-}
-
-static void member_cell(struct text_table *table, const json_t *row) {
-    text_table_add(table, "%s%s", member_text(row, "region"),
-                   member_bool(row, "is_witness") ? " (witness)" : "");
-}
-
-static void acks_cell(struct text_table *table, const json_t *row) {
-    text_table_add(table, "%s", member_is(row, "acks", "majority") ? "majority" : "1");
-}
-
-static void failover_cell(struct text_table *table, const json_t *row) {
-    text_table_add(table, "%s", member_bool(row, "automatic") ? "automatic" : "manual");
-}
-
-static enum errc run_list(struct cli *cli, struct err *err) {
-    AUTO(json_text_release) json_t *answer = NULL;
-    const enum errc code =
-        server_retry(&cli->server, "ListFailoverGroups", cli->request, &answer, err);
-
-    if (code == OK && cli->is_json) {
-        out_json(cli, answer);
-    } else if (code == OK && json_array_size(member_get(answer, "groups")) == 0) {
-        cli_sentence(cli,
-                     "{region} is a member of no failover group. To create one: redoubt "
-                     "failover-group create --help",
-                     answer);
-    } else if (code == OK) {
-        out_table(cli,
-                  COLUMNS(COL("GROUP", "name"), COL("ACCOUNT", "account"),
-                          COL_BY("SECRETS", prefix_cell), COL_BY("PRIMARY", primary_cell),
-                          COL("EPOCH", "epoch"), COL_BY("REGIONS", regions_cell),
-                          COL_BY("ACKS", acks_cell), COL_BY("FAILOVER", failover_cell)),
-                  member_get(answer, "groups"));
-    }
-    return code;
-}
-
-static void count_cell(struct text_table *table, const json_t *row, const char *member) {
-    if (member_get(row, member) != NULL) {
-        text_table_add(table, "%" PRId64, member_int(row, member));
-    } else {
-        text_table_add(table, "-");
-    }
-}
-
-static void behind_cell(struct text_table *table, const json_t *row) {
-    count_cell(table, row, "behind");
-}
-
-static void pending_cell(struct text_table *table, const json_t *row) {
-    count_cell(table, row, "pending");
-}
-
-static void failed_cell(struct text_table *table, const json_t *row) {
-    count_cell(table, row, "failed");
-}
-
-static void lag_cell(struct text_table *table, const json_t *row) {
-    if (member_get(row, "lag_ms") != NULL) {
-        text_table_add(table, "%.1f s", (double)member_int(row, "lag_ms") / 1000);
-    } else {
-        text_table_add(table, "-");
-    }
-}
-
-static void print_member_notes(const json_t *member) {
-    const char *region = member_text(member, "region");
-    const json_t *name;
-    size_t i;
-
-    if (member_get(member, "refusal") != NULL) {
-        print(stdout, "%s refuses the group: %s\n", region, member_text(member, "refusal"));
-    }
-    json_array_foreach(member_get(member, "names"), i, name) {
-        print(stdout, "%s lacks %s: %s\n", region, member_text(name, "name"),
-              member_get(name, "failure") != NULL ? member_text(name, "failure")
-                                                  : "It has asked the primary for the secret.");
-    }
-}
-
-static void print_mappings(const char *kind, const char *text) {
-    while (*text != '\0') {
-        const size_t len = strcspn(text, " ");
-
-        print(stdout, "%s %.*s\n", kind, (int)len, text);
-        text += len + (text[len] != '\0' ? 1 : 0);
-    }
-}
-
-static void print_matches(const json_t *group) {
-    const char *matches = member_text(group, "key_matches");
-
-    print_mappings("Unconfirmed key match:", matches);
-    if (matches[0] != '\0') {
-        print(stdout, "Whoever may use such a key can read its secrets. To confirm a match, add it "
-                      "to the mappings: redoubt failover-group update --map-key\n");
-    }
-    if (member_bool(group, "are_key_matches_partial")) {
-        print(stdout, "Not every member was checked completely for unconfirmed key matches.\n");
-    }
-}
-
-/* Prints the options in the form in which `create` and `update` take them. */
-static void print_options(const json_t *group) {
-    const json_t *region;
-    size_t i;
-
-    print(stdout, "Its options are --acks %s",
-          member_is(group, "acks", "majority") ? "majority" : "1");
-    print(stdout, "%s", member_bool(group, "automatic") ? " --automatic" : "");
-    json_array_foreach(member_get(group, "preferred"), i, region) {
-        print(stdout, "%s%s", i == 0 ? " --prefer " : ",", json_string_value(region));
-    }
-    print(stdout, "%s.\n",
-          member_is(group, "reads", "linearizable") ? " --reads linearizable" : "");
-}
-
-static void print_restarts(const json_t *group) {
-    print(stdout, "A member that restarts counts again when %s answered it.\n",
-          member_bool(group, "trusts_restarts") ? "a majority has" : "all other members have");
-}
-
-static void print_keys(const json_t *group) {
-    if (member_bool(group, "owns_keys")) {
-        print(stdout,
-              member_bool(group, "takes_keys")
-                  ? "New KMS keys of the account belong to the group.\n"
-                  : "The group keeps its KMS keys, but new keys of the account are regional.\n");
-    }
-}
-
-static void print_kept_names(const json_t *group) {
-    const json_t *region;
-    size_t i;
-
-    json_array_foreach(member_get(group, "kept_names"), i, region) {
-        print(stdout, "Clients can still sign for the former member %s, and use its ARNs.\n",
-              json_string_value(region));
-    }
-}
-
-static void print_majority(struct cli *cli, const json_t *group) {
-    const int64_t spare = member_int(group, "spare_members");
-    char many[COUNT_TEXT];
-
-    if (!member_bool(group, "has_majority")) {
-        cli_sentence(cli,
-                     "No majority of the members is available, so no write is acknowledged. "
-                     "`redoubt status` says how to go on.",
-                     group);
-    } else if (spare > 0) {
-        print(stdout, "A majority is available. The group would survive the loss of %s.\n",
-              count_text(many, (uint64_t)spare, "region", "regions"));
-    } else {
-        print(stdout, "A majority is available, but the loss of another region can stop writes.\n");
-    }
-    if (member_bool(group, "automatic")) {
-        print(stdout, "An automatic failover is %s now.\n",
-              member_bool(group, "can_fail_over") ? "possible" : "not possible");
-    }
-}
-
-static const char *takeover_sentence(const json_t *group) {
-    if (member_is(group, "takeover_cause", "automatic")) {
-        return "{primary} took over from {former_primary} in an automatic failover.";
-    }
-    return member_is(group, "former_primary", member_text(group, "primary"))
-               ? "{primary} took over again after a {takeover_cause}."
-               : "{primary} took over from {former_primary} in a {takeover_cause}.";
-}
-
-static void print_group(struct cli *cli, const json_t *group) {
-    const json_t *member;
-    size_t i;
-
-    cli_sentence(cli,
-                 member_is(group, "name", IDENTITY_GROUP)
-                     ? "The built-in group {name} has all users, access keys, roles and policies."
-                 : member_is(group, "prefix", "")
-                     ? "The group {name} has all secrets of account {account}."
-                     : "The group {name} has the secrets {prefix}* of account {account}.",
-                 group);
-    cli_sentence(cli, "Its primary is {primary}, in epoch {epoch}.", group);
-    if (member_get(group, "takeover_cause") != NULL) {
-        cli_sentence(cli, takeover_sentence(group), group);
-    }
-    print_options(group);
-    if (member_is(group, "acks", "majority")) {
-        print_majority(cli, group);
-        if (!member_bool(group, "trusts_restarts")) {
-            print_restarts(group);
-        }
-    }
-    if (member_get(group, "moving_to") != NULL) {
-        cli_sentence(cli, "{moving_to} is taking over.", group);
-    }
-    if (member_get(group, "handover_failure") != NULL) {
-        cli_sentence(cli, "The last switchover had no effect. {handover_failure}", group);
-    }
-    print_kept_names(group);
-    print_keys(group);
-    print_mappings("Key mapping:", member_text(group, "keys"));
-    print_mappings("Function mapping:", member_text(group, "functions"));
-    print_matches(group);
-    print(stdout, "\n");
-    out_table(cli,
-              COLUMNS(COL_BY("REGION", member_cell), COL("STATE", "state"), COL("EPOCH", "epoch"),
-                      COL_BY("BEHIND", behind_cell), COL_BY("LAG", lag_cell),
-                      COL_BY("PENDING", pending_cell), COL_BY("FAILED", failed_cell)),
-              member_get(group, "members"));
-    json_array_foreach(member_get(group, "members"), i, member) {
-        print_member_notes(member);
-    }
-}
-
-static enum errc describe(struct cli *cli, bool lists_matches, json_t **ret, struct err *err) {
-    AUTO(json_text_release) json_t *request = MEMBERS("group", arg_text(cli, "name"));
-
-    member_set(request, "lists_key_matches", json_boolean(lists_matches));
-    return server_retry(&cli->server, "DescribeFailoverGroup", request, ret, err);
-}
-
-static enum errc run_show(struct cli *cli, struct err *err) {
-    AUTO(json_text_release) json_t *group = NULL;
-    const enum errc code = describe(cli, true, &group, err);
-
-    if (code == OK && cli->is_json) {
-        out_json(cli, group);
-    } else if (code == OK) {
-        print_group(cli, group);
-    }
-    return code;
-}
 
 /* --- create and update --- */
 
@@ -315,7 +64,7 @@ static enum errc await_first_copy(struct cli *cli, struct err *err) {
 
     for (int64_t before = -1;; (void)poll(NULL, 0, POLL_MS)) {
         const int64_t waited_ms = (int64_t)(world_mono_ms(world_system()) - adopted_ms);
-        const enum errc code = describe(cli, false, &group, err);
+        const enum errc code = group_describe(cli, false, &group, err);
         const uint64_t now_ms = world_mono_ms(world_system());
         bool has_failed = false;
         int64_t left = 0;
@@ -331,7 +80,7 @@ static enum errc await_first_copy(struct cli *cli, struct err *err) {
         if (has_failed || now_ms - moved_ms > STALL_MS) {
             progress_clear();
             if (!cli->is_json) {
-                print_group(cli, group);
+                group_print(cli, group);
             }
             return err_set(err, ERR_UNAVAILABLE,
                            "the change is saved, but the first copy %s. The regions keep trying. "
@@ -368,7 +117,7 @@ static void await_identities(struct cli *cli) {
     const uint64_t until_ms = world_mono_ms(world_system()) + IDENTITIES_MS;
     struct err ignored = {.code = OK};
 
-    if (describe(cli, false, &group, &ignored) != OK || !member_bool(group, "is_settled") ||
+    if (group_describe(cli, false, &group, &ignored) != OK || !member_bool(group, "is_settled") ||
         !member_bool(group, "trusts_restarts")) {
         return;
     }
@@ -434,12 +183,17 @@ static bool is_widening(const struct cli *cli, const char *operation) {
 static void complete_request(struct cli *cli) {
     set_list(cli, "keys", "map-key", " ");
     set_list(cli, "functions", "map-function", " ");
-    set_list(cli, "add_keys", "add-key", ",");
+    if (!arg_on(cli, "add-all-keys")) {
+        set_list(cli, "add_keys", "add-key", ",");
+    }
     if (arg_on(cli, "no-automatic")) {
         member_set(cli->request, "automatic", json_false());
     }
     if (arg_on(cli, "no-trust-restarts")) {
         member_set(cli->request, "trusts_restarts", json_false());
+    }
+    if (arg_on(cli, "no-gather")) {
+        member_set(cli->request, "gathers", json_false());
     }
     if (arg_on(cli, "no-take-keys")) {
         member_set(cli->request, "takes_keys", json_false());
@@ -500,6 +254,8 @@ static enum errc change_group(struct cli *cli, const char *operation, json_t **r
     if (code == OK && ((has_options(cli) && member_get(*ret, "acks") == NULL) ||
                        ((has_keys(cli) || is_widening(cli, operation)) &&
                         member_get(*ret, "takes_keys") == NULL) ||
+                       ((arg_on(cli, "fixed-regions") || arg_on(cli, "add-all-keys")) &&
+                        member_get(*ret, "fixed_regions") == NULL) ||
                        (has_witness(cli) && member_get(*ret, "witnesses") == NULL) ||
                        (has_names(cli) && member_get(*ret, "kept_names") == NULL))) {
         return err_set(err, ERR_INVALID_REQUEST,
@@ -558,7 +314,7 @@ static enum errc run_create(struct cli *cli, struct err *err) {
               arg_text(cli, "name"),
               count_text(many, (uint64_t)member_int(answer, "secrets"), "secret", "secrets"),
               member_text(answer, "primary"));
-        print_keys(answer);
+        group_print_keys(answer);
     }
     return code;
 }
@@ -595,6 +351,15 @@ static void print_update(struct cli *cli, json_t *answer) {
         print(stdout, "New KMS keys of the account %s.\n",
               member_bool(answer, "takes_keys") ? "belong to the group" : "are regional");
     }
+    if (arg_on(cli, "fixed-regions")) {
+        cli_sentence(cli, "The regions of the group {group} are fixed.", answer);
+    }
+    if (arg_on(cli, "gather") || arg_on(cli, "no-gather")) {
+        cli_sentence(cli,
+                     arg_on(cli, "gather") ? "The members of {group} may have secrets of their own."
+                                           : "No member of {group} has secrets of its own.",
+                     answer);
+    }
     if (arg_on(cli, "former-keys")) {
         cli_sentence(cli,
                      "Every member of {group} now has each version under its own KMS key. Others "
@@ -606,7 +371,7 @@ static void print_update(struct cli *cli, json_t *answer) {
               arg_text(cli, "drop-name"));
     }
     if (has_names(cli) || arg_given(cli, "remove-region")) {
-        print_kept_names(answer);
+        group_print_kept_names(answer);
         report_name_readers(cli, answer);
     }
     if (arg_given(cli, "remove-region") && !has_names(cli) &&
@@ -618,10 +383,10 @@ static void print_update(struct cli *cli, json_t *answer) {
     }
     if (has_options(cli)) {
         print(stdout, "Changed the group %s. ", member_text(answer, "group"));
-        print_options(answer);
+        group_print_options(answer);
     }
     if (member_get(cli->request, "trusts_restarts") != NULL) {
-        print_restarts(cli->request);
+        group_print_restarts(cli->request);
     }
     json_array_foreach(member_get(answer, "turned_off"), i, option) {
         print(stdout, strcmp(json_string_value(option), "automatic") == 0
@@ -637,10 +402,70 @@ static void print_update(struct cli *cli, json_t *answer) {
     }
 }
 
+/* Adds a page of keys in as few updates as the limits of one command allow. */
+static enum errc add_key_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    const json_t *keys = member_get(page, "keys"), *grants = member_get(page, "grants");
+    enum errc code = OK;
+
+    for (size_t at = 0; code == OK && at < json_array_size(keys);) {
+        AUTO(json_text_release) json_t *batch = json_array();
+        AUTO(json_text_release) json_t *answer = NULL;
+
+        for (unsigned long sum = 0; at < json_array_size(keys); at++) {
+            const char *count = json_string_value(json_array_get(grants, at));
+
+            sum += count != NULL ? strtoul(count, NULL, 10) : 0;
+            if (json_array_size(batch) == LIMIT_GROUP_NEW_KEYS ||
+                (json_array_size(batch) > 0 && sum > LIMIT_GRANTS_AT_ONCE)) {
+                break;
+            }
+            CHECK(json_array_append(batch, json_array_get(keys, at)) == 0);
+        }
+        member_set(cli->request, "add_keys", texts_join(batch, ","));
+        code = change_group(cli, "UpdateFailoverGroup", &answer, err);
+        *(uint64_t *)pager->arg += json_array_size(batch);
+    }
+    return code;
+}
+
+static enum errc add_all_keys(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *group = NULL;
+    enum errc code = group_describe(cli, false, &group, err);
+    AUTO(json_text_release)
+    json_t *request =
+        MEMBERS("account", member_text(group, "account"), "region", member_text(group, "primary"));
+    uint64_t n = 0;
+    struct pager pager = {.operation = "ListRegionalKeys",
+                          .request = request,
+                          .is_silent = true,
+                          .on_page = add_key_page,
+                          .arg = &n};
+    char many[COUNT_TEXT];
+
+    member_set(request, "all", json_true());
+    code = code == OK ? pager_run(cli, &pager, err) : code;
+    if (code != OK || arg_on(cli, "dry-run")) {
+        return code;
+    }
+    code = await_first_copy(cli, err);
+    if (code == OK) {
+        print(stdout, "Added %s of %s to the group %s.\n",
+              count_text(many, n, "KMS key", "KMS keys"), member_text(group, "primary"),
+              arg_text(cli, "name"));
+    }
+    return code;
+}
+
 static enum errc run_update(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *answer = NULL;
     const bool is_wider = is_widening(cli, "UpdateFailoverGroup");
 
+    if (arg_on(cli, "add-all-keys")) {
+        return json_object_size(cli->request) == 1 && !is_wider && !cli->is_json && !has_keys(cli)
+                   ? add_all_keys(cli, err)
+                   : cli_usage(cli, err,
+                               "--add-all-keys goes with no other change, and not with --json");
+    }
     if (is_wider && member_text(cli->request, "prefix")[0] == '\0') {
         member_set(cli->request, "whole_account", json_true());
     }
@@ -650,7 +475,8 @@ static enum errc run_update(struct cli *cli, struct err *err) {
         return code;
     }
     code = arg_given(cli, "add-region") || arg_given(cli, "add-witness") ||
-                   arg_given(cli, "add-key") || arg_on(cli, "former-keys") || is_wider
+                   arg_given(cli, "add-key") || arg_on(cli, "former-keys") ||
+                   arg_on(cli, "no-gather") || is_wider
                ? await_first_copy(cli, err)
                : OK;
     if (code == OK && (changes_members(cli) || arg_on(cli, "automatic"))) {
@@ -695,7 +521,13 @@ static enum errc run_delete(struct cli *cli, struct err *err) {
         OPT_SWITCH("no-take-keys", "Keep each new KMS key in its region", .group = 5),             \
         OPT(ARG_TEXT, "add-key", "KEY",                                                            \
             "Make an existing KMS key of the primary part of the group; may be repeated",          \
-            IS_REPEATED)
+            IS_REPEATED),                                                                          \
+        OPT_SWITCH("fixed-regions", "Let no failover change what a caller may do; this is final",  \
+                   .member = "fixed_regions")
+#define OPT_GATHER                                                                                 \
+    OPT_SWITCH("gather",                                                                           \
+               "Let members keep secrets and keys of their own, as `protect` does meanwhile",      \
+               .member = "gathers", .group = 7)
 #define OPT_OPTIONS                                                                                \
     OPT(ARG_CHOICE, "acks", "1|majority",                                                          \
         "Answer a write when the primary has it, or when a majority has it", .member = "acks"),    \
@@ -718,16 +550,17 @@ const struct command failover_group_commands[] = {
                     "the same name need no mapping. A dry run that finds obstacles exits with "
                     "3.\nThe defaults are --acks 1, --no-automatic and --reads local. A group of a "
                     "whole account also has --take-keys.",
-     .args = ARGS(OPERAND_NAME, OPT_SERVER,
-                  OPT(ARG_TEXT, "regions", "A,B,...", "The members; the first becomes the primary",
-                      IS_REQUIRED, .member = "regions"),
-                  OPT(ARG_TEXT, "prefix", "PREFIX",
-                      "The beginning of the secrets' names; without it, the whole account",
-                      .member = "prefix"),
-                  OPT_ACCOUNT, OPT_OPTIONS, OPT_KEYS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON,
-                  OPT(ARG_REGION, "witness", "REGION",
-                      "A member that votes, but cannot read the secrets; needs --acks majority",
-                      .member = "witness")),
+     .args =
+         ARGS(OPERAND_NAME, OPT_SERVER,
+              OPT(ARG_TEXT, "regions", "A,B,...", "The members; the first becomes the primary",
+                  IS_REQUIRED, .member = "regions"),
+              OPT(ARG_TEXT, "prefix", "PREFIX",
+                  "The beginning of the secrets' names; without it, the whole account",
+                  .member = "prefix"),
+              OPT_ACCOUNT, OPT_OPTIONS, OPT_KEYS, OPT_GATHER, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON,
+              OPT(ARG_REGION, "witness", "REGION",
+                  "A member that votes, but cannot read the secrets; needs --acks majority",
+                  .member = "witness")),
      .example = "apps --prefix app/ --regions us-east-1,us-west-2,eu-west-1\nall --regions "
                 "us-east-1,eu-west-1 --acks majority",
      .run = run_create},
@@ -736,13 +569,13 @@ const struct command failover_group_commands[] = {
      .summary = "List the failover groups of which this region is a member",
      .args = ARGS(OPT_SERVER, OPT_JSON),
      .example = "",
-     .run = run_list},
+     .run = group_run_list},
     {.words = "failover-group show",
      .works_anywhere = true,
      .summary = "Show a group's primary, and the state and lag of each member",
      .args = ARGS(OPERAND_NAME, OPT_SERVER, OPT_JSON),
      .example = "apps",
-     .run = run_show},
+     .run = group_run_show},
     {.words = "failover-group update",
      .works_anywhere = true,
      .summary = "Add or remove a member, widen the prefix, add KMS keys, or change the options",
@@ -771,6 +604,10 @@ const struct command failover_group_commands[] = {
          OPT(ARG_TEXT, "prefix", "PREFIX", "Widen the group to a shorter prefix",
              .member = "prefix", .group = 6),
          OPT_SWITCH("whole-account", "Widen the group to all secrets of its account", .group = 6),
+         OPT_SWITCH("add-all-keys", "Make all existing KMS keys of the primary part of the group"),
+         OPT_GATHER,
+         OPT_SWITCH("no-gather", "Check that no member has secrets of its own any more",
+                    .group = 7),
          OPT_SWITCH("former-keys", "Put old versions under their own KMS keys in every member",
                     .member = "former_keys"),
          OPT_SWITCH("trust-restarts", "Count a restarted member when a majority has answered it",

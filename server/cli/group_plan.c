@@ -31,7 +31,8 @@ static const struct {
     {"map_keys", "keys", JSON_ARRAY},
     {"map_functions", "functions", JSON_ARRAY},
 };
-static const char *const states[] = {"primary", "owns_keys", "kept_names", "keeps_names"};
+static const char *const states[] = {"primary",     "owns_keys",     "kept_names",
+                                     "keeps_names", "fixed_regions", "gathers"};
 static const char *const mappings[][2] = {{"map_keys", "--map-key"},
                                           {"map_functions", "--map-function"}};
 
@@ -61,7 +62,7 @@ static const char *text_at(const json_t *texts, size_t i) {
     return json_string_value(json_array_get(texts, i));
 }
 
-static json_t *split(const char *text, const char *separators) {
+json_t *texts_split(const char *text, const char *separators) {
     json_t *texts = json_array();
 
     for (size_t len; *text != '\0'; text += len + (text[len] != '\0' ? 1 : 0)) {
@@ -71,24 +72,28 @@ static json_t *split(const char *text, const char *separators) {
     return texts;
 }
 
-static void add_list(json_t *step, const json_t *texts) {
+json_t *texts_join(const json_t *texts, const char *separator) {
     AUTO(buf_fini) struct buf list;
 
     buf_init(&list, LINE_MAX_BYTES);
     for (size_t i = 0; i < json_array_size(texts); i++) {
-        buf_printf(&list, "%s%s", i > 0 ? "," : "", text_at(texts, i));
+        buf_printf(&list, "%s%s", i > 0 ? separator : "", text_at(texts, i));
     }
     buf_append_u8(&list, '\0');
-    group_plan_add_word(step, list.failed ? "(too long)" : (const char *)list.data);
+    return json_string(list.failed ? "(too long)" : (const char *)list.data);
+}
+
+static void add_list(json_t *step, const json_t *texts) {
+    CHECK(json_array_append_new(step, texts_join(texts, ",")) == 0);
 }
 
 /* The order of a mapping's pairs has no meaning. */
 static bool has_mapping(const json_t *texts, const char *mapping) {
-    AUTO(json_text_release) json_t *pairs = split(mapping, ",");
+    AUTO(json_text_release) json_t *pairs = texts_split(mapping, ",");
     bool is_found = false;
 
     for (size_t i = 0; !is_found && i < json_array_size(texts); i++) {
-        AUTO(json_text_release) json_t *others = split(text_at(texts, i), ",");
+        AUTO(json_text_release) json_t *others = texts_split(text_at(texts, i), ",");
 
         is_found = json_array_size(others) == json_array_size(pairs);
         for (size_t k = 0; k < json_array_size(pairs); k++) {
@@ -111,8 +116,8 @@ static json_t *describe(const json_t *reported) {
                    members[i].type == JSON_STRING ? json_string(member_text(reported, key))
                    : members[i].type == JSON_TRUE ? json_boolean(json_is_true(value))
                    : json_is_array(value)         ? json_incref(value)
-                                                  : split(member_text(reported, key),
-                                                  strcmp(key, "regions") == 0 ? "," : " "));
+                                                  : texts_split(member_text(reported, key),
+                                                        strcmp(key, "regions") == 0 ? "," : " "));
     }
     for (size_t i = 0; i < ARRAY_LEN(states); i++) {
         if (member_get(reported, states[i]) != NULL) {
@@ -251,7 +256,7 @@ static void remove_mappings(json_t *step, const json_t *present, const json_t *w
         const json_t *kept = member_get(wanted, mappings[i][0]);
 
         for (size_t k = 0; kept != NULL && k < json_array_size(all); k++) {
-            AUTO(json_text_release) json_t *pairs = split(text_at(all, k), ",");
+            AUTO(json_text_release) json_t *pairs = texts_split(text_at(all, k), ",");
 
             if (!has_mapping(kept, text_at(all, k))) {
                 add_option(step, mappings[i][1], text_at(pairs, 0));

@@ -9,7 +9,7 @@
 #include "server/command/command.h"
 
 /* Sets *ret to an owned object with this region's groups by their names. Each description also has
- * the members "primary", "owns_keys" and "kept_names", which no file has. */
+ * members such as "primary", "owns_keys" and "kept_names", which no file has. */
 MUSTCHECK enum errc group_plan_read(struct cli *cli, json_t **ret, struct err *err);
 /* Removes those members from a description. */
 void group_plan_strip(json_t *group);
@@ -28,6 +28,9 @@ void group_plan_add_word(json_t *step, const char *word);
 /* Returns true if the array has this text. Accepts NULL. */
 bool texts_have(const json_t *texts, const char *text);
 void texts_add_missing(json_t *texts, const json_t *others);
+/* These two functions return an owned array, and an owned string. */
+json_t *texts_split(const char *text, const char *separators);
+json_t *texts_join(const json_t *texts, const char *separator);
 
 /* Prints a step as a command line, with an indentation. */
 void group_plan_print(FILE *out, const json_t *step);

@@ -1,467 +1,321 @@
 /* `redoubt protect`: puts all secrets and KMS keys of an account into one failover group, with the
  * strongest options that the deployment allows (docs/production.md). */
-#include "api/admin/groups/group_checks.h"
+#include "base/bytes.h"
 #include "base/print.h"
+#include "base/text.h"
+#include "crypto/digest.h"
 #include "server/cli/default_account.h"
-#include "server/cli/gather_plan.h"
-#include "server/cli/region_cli.h"
-#include "storage/groups/groups.h"
+#include "server/cli/protection.h"
 
 #include <string.h>
 #include <unistd.h>
 
-/* A new group starts with this prefix, which is meant to match no secret, if keys or secrets must
- * move first. The last step widens the group to the whole account. */
-#define UNUSED_PREFIX "redoubt-protect/"
+enum { CONSENT_BYTES = 4, CONSENT_TEXT = 2 * CONSENT_BYTES + 1 };
 
-struct protection {
-    char account[LIMIT_ACCOUNT + 1];
-    char name[LIMIT_GROUP_NAME + 1];
-    char mover[LIMIT_GROUP_NAME + 1]; /* the name of the temporary group that moves secrets */
-    bool is_scattered;                /* another region has secrets that no group has */
-    /* Only a command in a key's own region may copy that key. `keyed` is another region that has
-     * keys, or "". Its secrets may have to wait for those keys. */
-    char keyed[LIMIT_REGION_NAME + 1];
-    bool awaits_keys;
-    /* The following members are owned. */
-    json_t *groups;  /* the groups of all accounts, by their names */
-    json_t *wanted;  /* the description of the account's group */
-    json_t *keys;    /* the ids of this region's keys that no group has */
-    json_t *secrets; /* see struct gathering */
-    json_t *plan;
-};
+/* --- before the first step --- */
 
-static void protection_fini(struct protection *self) {
-    json_decref(self->groups);
-    json_decref(self->wanted);
-    json_decref(self->keys);
-    json_decref(self->secrets);
-    json_decref(self->plan);
+static bool has_all_secrets(const struct protection *self) {
+    const json_t *own = protection_group(self);
+
+    return own != NULL && member_is(own, "prefix", "") && json_array_size(self->stocked) == 0;
 }
 
-static json_t *own_group(const struct protection *self) {
-    return json_object_get(self->groups, self->name);
+/* Returns true if the plan is of use although some member lacks the level of fixed regions. A lost
+ * site must be replaceable in the middle of an upgrade. */
+static bool may_stay_unfixed(const struct protection *self) {
+    const json_t *own = protection_group(self);
+
+    return !member_bool(own, "fixed_regions") &&
+           (json_array_size(self->keyed) + json_array_size(self->stocked) == 0 ||
+            has_all_secrets(self) ||
+            (own != NULL && member_is(own, "prefix", "") && protection_changes_members(self)));
 }
 
-/* Returns true for a group of the account that the plan replaces. */
-static bool is_replaced(const struct protection *self, const char *name, const json_t *group) {
-    return member_is(group, "account", self->account) && strcmp(name, self->name) != 0 &&
-           strcmp(name, self->mover) != 0;
+static void leave_unfixed(const struct cli *cli, struct protection *self) {
+    self->is_fixed = false;
+    protection_plan(self, cli->server.region);
+    CHECK(json_array_clear(self->obstacles) == 0 && json_array_clear(self->gains) == 0);
 }
 
-/* --- the wanted group --- */
-
-/* The group that stays is the one whose keys or kept names another group could not take over. */
-static void choose_name(struct protection *self) {
-    const char *name;
-    json_t *group;
-    int best = -1;
-
-    (void)snprintf(self->name, sizeof(self->name),
-                   json_object_get(self->groups, "all") == NULL ? "all" : "all-%s", self->account);
-    json_object_foreach(self->groups, name, group) {
-        const int rank = (member_bool(group, "owns_keys") ? 2 : 0) +
-                         (json_array_size(member_get(group, "kept_names")) > 0 ? 1 : 0);
-
-        if (member_is(group, "account", self->account) && rank > best &&
-            strcmp(name, self->mover) != 0) {
-            (void)snprintf(self->name, sizeof(self->name), "%s", name);
-            best = rank;
-        }
+static enum errc check_clashes(const struct protection *self, struct err *err) {
+    for (size_t i = 0; i + 1 < json_array_size(self->clashes); i++) {
+        print(stderr, "%s\n", json_string_value(json_array_get(self->clashes, i + 1)));
     }
-}
-
-static bool is_left_out(const struct cli *cli, const char *region) {
-    size_t n = 0;
-    char *const *names = arg_words(cli, "without", &n);
-
-    while (n > 0 && strcmp(names[n - 1], region) != 0) {
-        n--;
-    }
-    return n > 0;
-}
-
-/* A further witness helps only an even number of members, so it is added only then. */
-static enum errc choose_members(struct cli *cli, struct protection *self, struct err *err) {
-    AUTO(json_text_release) json_t *peers = NULL;
-    const enum errc code = server_retry(&cli->server, "ListRegions", NULL, &peers, err);
-    const json_t *had = member_get(own_group(self), "witnesses"), *row;
-    json_t *regions = member_get(self->wanted, "regions");
-    json_t *witnesses = member_get(self->wanted, "witnesses");
-    const char *spare = NULL;
-    size_t i;
-
-    group_plan_add_word(regions, cli->server.region);
-    json_array_foreach(member_get(peers, "regions"), i, row) {
-        const char *name = member_text(row, "name");
-
-        if (!region_row_is_trusted(row) || is_left_out(cli, name)) {
-            continue;
-        }
-        if (!member_bool(row, "witness") || texts_have(had, name)) {
-            group_plan_add_word(member_bool(row, "witness") ? witnesses : regions, name);
-        } else if (spare == NULL) {
-            spare = name;
-        }
-    }
-    if (spare != NULL && (json_array_size(regions) + json_array_size(witnesses)) % 2 == 0) {
-        group_plan_add_word(witnesses, spare);
-    }
-    return code;
-}
-
-static enum errc check_members(struct cli *cli, const struct protection *self, struct err *err) {
-    const size_t n = json_array_size(member_get(self->wanted, "regions"));
-
-    if (is_left_out(cli, cli->server.region)) {
-        return cli_usage(cli, err, "--without names this region. Run the command in another one");
-    }
-    if (n < 2) {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "%s is the only region, so nothing can protect it against the loss of its "
-                       "site. Add one with `redoubt invite REGION=HOST`",
-                       cli->server.region);
-    }
-    return n + json_array_size(member_get(self->wanted, "witnesses")) <= LIMIT_GROUP_MEMBERS
+    return json_array_size(self->clashes) == 0
                ? OK
-               : err_set(
-                     err, ERR_INVALID_REQUEST,
-                     "a failover group has at most %d members. Leave regions out with --without",
-                     LIMIT_GROUP_MEMBERS);
+               : err_set(err, ERR_INVALID_REQUEST,
+                         "%s Delete one of them, or leave a region out with --without",
+                         json_string_value(json_array_get(self->clashes, 0)));
 }
 
-/* Nothing that the account's groups promise today may get weaker. */
-static enum errc take_in_groups(const struct cli *cli, struct protection *self, struct err *err) {
-    const json_t *kept = member_get(own_group(self), "kept_names"), *former;
-    const char *name;
-    json_t *group;
-    size_t i;
+static enum errc prepare(struct cli *cli, struct protection *self, struct err *err) {
+    enum errc code = protection_survey(cli, self, err);
 
-    json_object_foreach(self->groups, name, group) {
-        if (!member_is(group, "account", self->account) || strcmp(name, self->mover) == 0) {
-            continue;
-        }
-        texts_add_missing(member_get(self->wanted, "map_keys"), member_get(group, "map_keys"));
-        texts_add_missing(member_get(self->wanted, "map_functions"),
-                          member_get(group, "map_functions"));
-        if (member_is(group, "acks", "majority")) {
-            member_set_text(self->wanted, "acks", "majority");
-        }
-        if (member_is(group, "reads", "linearizable")) {
-            member_set_text(self->wanted, "reads", "linearizable");
-        }
-        json_array_foreach(member_get(group, "kept_names"), i, former) {
-            if (!texts_have(kept, json_string_value(former))) {
-                (void)err_set(err, ERR_INVALID_REQUEST,
-                              "the group %s would replace the group %s, but only %s answers "
-                              "clients of the former region %s.",
-                              self->name, name, name, json_string_value(former));
-                return err_advise(err, ADVICE_NAME_KEPT, cli->server.region,
-                                  "failover-group update %s --drop-name %s", name,
-                                  json_string_value(former));
-            }
-        }
+    if (code != OK) {
+        return code;
     }
-    return OK;
+    /* A clash does not keep a group that has every other secret from replacing a site. */
+    code = json_array_size(self->stocked) > 0 || !member_is(protection_group(self), "prefix", "")
+               ? check_clashes(self, err)
+               : OK;
+    self->is_fixed = true;
+    protection_plan(self, cli->server.region);
+    if (code != OK || json_array_size(self->plan) == 0) {
+        return code;
+    }
+    code = protection_find_obstacles(cli, self, err);
+    if (code == OK && self->low_region[0] != '\0' && !arg_on(cli, "fixed-regions") &&
+        may_stay_unfixed(self)) {
+        leave_unfixed(cli, self);
+    }
+    return code == OK && self->low_region[0] == '\0' ? protection_find_gains(cli, self, err) : code;
 }
 
-static bool has_keyed_secret(const struct protection *self, const char *region) {
+/* The consent names the callers and their actions, so it lapses when the list changes. */
+static void name_consent(const struct protection *self, char ret[CONSENT_TEXT]) {
+    uint8_t digest[DIGEST_SIZE] = {0};
     const json_t *row;
     size_t i;
 
-    json_array_foreach(self->secrets, i, row) {
-        if (member_is(row, "region", region) &&
-            (member_get(row, "key") != NULL || member_get(row, "former_keys") != NULL)) {
-            return true;
-        }
+    json_array_foreach(self->gains, i, row) {
+        AUTO(json_text_release) json_t *line = NULL;
+
+        hex_encode(digest, CONSENT_BYTES, ret);
+        line = json_sprintf("%s %s %s", ret, member_text(row, "arn"), member_text(row, "action"));
+        digest_sha256(json_string_value(line), json_string_length(line), digest);
     }
-    return false;
+    hex_encode(digest, CONSENT_BYTES, ret);
 }
 
-static enum errc note_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
-    struct protection *self = pager->arg;
-    const char *region = member_text(pager->request, "region");
-    const bool is_here = strcmp(region, cli->server.region) == 0;
-    json_t *keys = member_get(page, "keys"), *row;
+static bool asks(const struct cli *cli) {
+    return !arg_on(cli, "yes") && isatty(STDIN_FILENO) == 1;
+}
+
+/* Scripts run the command again on an account that a former release has protected, and must go on
+ * succeeding. If only the fixed regions would let callers gain access, they wait for consent. */
+static bool defers_consent(const struct cli *cli, const struct protection *self) {
+    const json_t *own = protection_group(self), *region;
     size_t i;
 
-    json_array_foreach(member_get(page, "secrets"), i, row) {
-        member_set_text(row, "region", region);
-        CHECK(json_array_append(self->secrets, row) == 0);
-        self->is_scattered = self->is_scattered || !is_here;
+    json_array_foreach(member_get(self->wanted, "regions"), i, region) {
+        if (!texts_have(member_get(own, "regions"), json_string_value(region))) {
+            return false;
+        }
     }
-    if (json_array_size(keys) > 0 && is_here) {
-        CHECK(json_array_extend(self->keys, keys) == 0);
-    } else if (json_array_size(keys) > 0 && !self->awaits_keys) {
-        (void)snprintf(self->keyed, sizeof(self->keyed), "%s", region);
-        self->awaits_keys = has_keyed_secret(self, region);
-    }
-    return OK;
+    return json_array_size(self->gains) > 0 && has_all_secrets(self) &&
+           !member_bool(own, "fixed_regions") && !asks(cli) && !arg_on(cli, "dry-run") &&
+           !arg_on(cli, "fixed-regions") && !arg_given(cli, "grant-access");
 }
 
-static enum errc list_region(struct cli *cli, struct protection *self, const char *operation,
-                             const char *region, struct err *err) {
-    AUTO(json_text_release) json_t *request = MEMBERS("account", self->account, "region", region);
-    struct pager pager = {.operation = operation,
-                          .request = request,
-                          .is_silent = true,
-                          .on_page = note_page,
-                          .arg = self};
-
-    return pager_run(cli, &pager, err);
-}
-
-/* The list of keys lacks those that are scheduled for deletion, but old versions may need them. */
-static void add_former_keys(struct protection *self, const char *region) {
+static void print_plan(struct cli *cli, const struct protection *self, const char *consent) {
     const json_t *row;
     size_t i;
 
-    json_array_foreach(self->secrets, i, row) {
-        if (member_is(row, "region", region)) {
-            texts_add_missing(self->keys, member_get(row, "former_keys"));
+    out_text(cli, "group", self->name);
+    out_member(cli, "steps", json_incref(self->plan));
+    if (json_array_size(self->obstacles) > 0) {
+        out_member(cli, "obstacles", json_incref(self->obstacles));
+    }
+    if (json_array_size(self->gains) > 0) {
+        out_member(cli, "gains", json_incref(self->gains));
+        out_text(cli, "grant_access", consent);
+    }
+    json_array_foreach(cli->is_json ? NULL : self->plan, i, row) {
+        if (i == 0) {
+            print(stdout, "The plan:\n");
         }
+        group_plan_print(stdout, row);
     }
-}
-
-static enum errc list_regions(struct cli *cli, struct protection *self, struct err *err) {
-    const json_t *regions = member_get(self->wanted, "regions");
-    enum errc code = OK;
-
-    for (size_t i = 0; code == OK && i < json_array_size(regions); i++) {
-        const char *region = json_string_value(json_array_get(regions, i));
-
-        code = list_region(cli, self, "ListRegionalSecrets", region, err);
-        if (code == OK && arg_on(cli, "existing-keys")) {
-            code = list_region(cli, self, "ListRegionalKeys", region, err);
+    json_array_foreach(cli->is_json ? NULL : self->gains, i, row) {
+        if (i == 0) {
+            print(stdout, "These callers would gain access that they have in no region today:\n");
         }
+        print(stdout, "  %s: %s, for example on %s by signing for %s\n", member_text(row, "arn"),
+              member_text(row, "action"), member_text(row, "resource"), member_text(row, "region"));
     }
-    if (arg_on(cli, "existing-keys")) {
-        add_former_keys(self, cli->server.region);
-    }
-    return code;
-}
-
-static enum errc survey(struct cli *cli, struct protection *self, struct err *err) {
-    enum errc code = default_account(cli, self->account, err);
-
-    (void)snprintf(self->mover, sizeof(self->mover), "moving-%s", self->account);
-    self->wanted =
-        json_pack("{s:s,s:s,s:[],s:[],s:b,s:[],s:[]}", "account", self->account, "prefix", "",
-                  "regions", "witnesses", "take_keys", true, "map_keys", "map_functions");
-    code = code == OK ? group_plan_read(cli, &self->groups, err) : code;
-    choose_name(self);
-    code = code == OK ? choose_members(cli, self, err) : code;
-    code = code == OK ? check_members(cli, self, err) : code;
-    code = code == OK ? take_in_groups(cli, self, err) : code;
-    const bool is_automatic = json_array_size(member_get(self->wanted, "regions")) +
-                                  json_array_size(member_get(self->wanted, "witnesses")) >
-                              2;
-
-    member_set(self->wanted, "automatic", json_boolean(is_automatic));
-    if (is_automatic) {
-        member_set_text(self->wanted, "acks", "majority");
-    }
-    return code == OK ? list_regions(cli, self, err) : code;
-}
-
-/* --- the plan --- */
-
-/* Adds up to LIMIT_GROUP_NEW_KEYS keys to the step, and further steps for the others. */
-static void plan_keys(const struct protection *self, json_t *step) {
-    const json_t *key;
-    size_t i;
-
-    json_array_foreach(self->keys, i, key) {
-        if (step == NULL || (i > 0 && i % LIMIT_GROUP_NEW_KEYS == 0)) {
-            step = PLAN_STEP(self->plan, "failover-group", "update", self->name);
-        }
-        group_plan_add_word(step, "--add-key");
-        group_plan_add_word(step, json_string_value(key));
+    json_array_foreach(cli->is_json ? NULL : self->obstacles, i, row) {
+        print(stdout, "%s\n", json_string_value(row));
     }
 }
 
-/* Adds --keep-name to each --remove-region step, so that clients can still sign for the removed
- * region. Only a group from below level 12 needs the option. */
-static void keep_names(const struct protection *self) {
-    json_t *step;
-    size_t i;
+static enum errc refuse_obstacles(const struct protection *self, struct err *err) {
+    char many[COUNT_TEXT];
 
-    json_array_foreach(self->plan, i, step) {
-        if (json_is_false(member_get(own_group(self), "keeps_names")) &&
-            texts_have(step, "--remove-region")) {
-            const char *region = json_string_value(json_array_get(step, json_array_size(step) - 1));
-
-            group_plan_add_word(step, "--keep-name");
-            group_plan_add_word(step, region);
-        }
-    }
+    (void)err_set(err, ERR_INVALID_REQUEST, "nothing was changed, because of %s.",
+                  count_text(many, json_array_size(self->obstacles), "obstacle", "obstacles"));
+    return self->low_region[0] != '\0'
+               ? err_advise(err, ADVICE_LEVEL_TOO_LOW, self->low_region, "node raise-level")
+               : err->code;
 }
 
-/* A group adopts only the secrets and keys of its primary, so the groups move to this region. The
- * group that stays gets all members first, and the others end just before it takes their secrets.
- */
-static enum errc plan_growth(const struct cli *cli, const struct protection *self,
-                             struct err *err) {
-    AUTO(json_text_release) json_t *narrow = members_copy(self->wanted);
-    const char *here = cli->server.region, *name;
-    const bool widens = !member_is(own_group(self), "prefix", "");
-    json_t *group;
+static enum errc refuse_gains(const struct cli *cli, const struct protection *self,
+                              const char *consent, struct err *err) {
+    AUTO(buf_fini) struct buf options;
+    size_t n = 0;
+    char *const *left_out = arg_words(cli, "without", &n);
 
-    json_object_foreach(self->groups, name, group) {
-        if ((widens || json_array_size(self->keys) > 0) &&
-            member_is(group, "account", self->account)) {
-            if (!member_is(group, "primary", here)) {
-                (void)PLAN_STEP(self->plan, "switchover", "--group", name, "--to", here);
-                member_set_text(group, "primary", here);
-            }
-            CHECK(json_array_append_new(self->secrets,
-                                        MEMBERS("name", member_text(group, "prefix"))) == 0);
-        }
+    buf_init(&options, ADVICE_COMMAND - sizeof("redoubt protect --grant-access ") - CONSENT_TEXT);
+    for (size_t i = 0; i < n; i++) {
+        buf_printf(&options, " --without %s", left_out[i]);
     }
-    if (json_object_get(self->groups, self->mover) != NULL) {
-        (void)PLAN_STEP(self->plan, "failover-group", "delete", self->mover);
-    }
-    member_set_text(narrow, "prefix", NULL);
-    group_plan_change(self->plan, self->name, own_group(self), narrow);
-    keep_names(self);
-    plan_keys(self, NULL);
-    if (!widens || self->awaits_keys) {
-        return OK;
-    }
-    const enum errc code = gather_plan(
-        &(struct gathering){self->secrets, self->wanted, self->mover, here, self->plan}, err);
-
-    json_object_foreach(self->groups, name, group) {
-        if (is_replaced(self, name, group)) {
-            (void)PLAN_STEP(self->plan, "failover-group", "delete", name);
-        }
-    }
-    (void)PLAN_STEP(self->plan, "failover-group", "update", self->name, "--whole-account");
-    return code;
+    buf_printf(&options, "%s%s%s%c", arg_on(cli, "existing-keys") ? "" : " --existing-keys no",
+               arg_given(cli, "account") ? " --account " : "",
+               arg_given(cli, "account") ? self->account : "", '\0');
+    (void)err_set(err, ERR_INVALID_REQUEST,
+                  "nothing was changed, because the listed callers would gain access. To keep them "
+                  "out, make their policies hold in every region, for example with * as the region "
+                  "of an ARN.%s%s",
+                  options.failed ? " Otherwise add: --grant-access " : "",
+                  options.failed ? consent : "");
+    return options.failed
+               ? err->code
+               : err_advise(err, ADVICE_ACCESS_WOULD_GROW, cli->server.region,
+                            "protect%s --grant-access %s", (const char *)options.data, consent);
 }
 
-/* A secret cannot join a group before its KMS key has joined. If one command cannot add all keys
- * and secrets, the group is created with UNUSED_PREFIX, and later steps add them. */
-static enum errc plan_creation(const struct cli *cli, const struct protection *self,
-                               struct err *err) {
-    if (!self->is_scattered && json_array_size(self->keys) <= LIMIT_GROUP_NEW_KEYS) {
-        group_plan_change(self->plan, self->name, NULL, self->wanted);
-        plan_keys(self, json_array_get(self->plan, 0));
-        return OK;
-    }
-    json_t *first = members_copy(self->wanted);
-
-    member_set_text(first, "prefix", UNUSED_PREFIX);
-    group_plan_change(self->plan, self->name, NULL, first);
-    member_set_text(first, "primary", cli->server.region);
-    member_set(self->groups, self->name, first);
-    return plan_growth(cli, self, err);
-}
-
-/* --- the command --- */
-
-static bool is_verb(const json_t *step, const char *verb) {
-    return strcmp(json_string_value(json_array_get(step, 1)), verb) == 0;
-}
-
-/* No group is deleted unless the group that stays can take its secrets afterwards. */
-static enum errc check_widening(struct cli *cli, const struct protection *self, struct err *err) {
-    AUTO(json_text_release) json_t *request = MEMBERS("group", self->name, "how", "dry-run");
-    AUTO(json_text_release) json_t *answer = NULL;
-    const json_t *obstacle;
-    size_t i;
-
-    member_set(request, "whole_account", json_true());
-    const enum errc code = server_retry(&cli->server, "UpdateFailoverGroup", request, &answer, err);
-
-    json_array_foreach(member_get(answer, "obstacles"), i, obstacle) {
-        const char *reason = member_text(obstacle, "reason");
-
-        if (strncmp(reason, GROUP_OVERLAP_REASON, strlen(GROUP_OVERLAP_REASON)) != 0) {
-            return err_set(err, ERR_INVALID_REQUEST, "no group was deleted. %s", reason);
-        }
-    }
-    return code;
-}
-
-static enum errc carry_out(struct cli *cli, const struct protection *self, struct err *err) {
-    const json_t *step;
-    size_t i;
-
-    json_array_foreach(self->plan, i, step) {
-        if (is_verb(step, "delete") && !texts_have(step, self->mover) &&
-            check_widening(cli, self, err) != OK) {
-            return err->code;
-        }
-        if (group_plan_run(cli, step, false) != 0) {
-            return err_set(err, ERR_INVALID_REQUEST,
-                           "step %zu of the plan has failed. Remove the cause, and run `redoubt "
-                           "protect` again",
-                           i + 1);
-        }
-    }
-    return OK;
-}
-
-static bool is_confirmed(void) {
+static bool is_confirmed(bool has_gains) {
     char answer[16];
 
     (void)fflush(stdout);
-    print(stderr, "Run these commands? [y/N] ");
+    print(stderr, "%s [y/N] ",
+          has_gains ? "Give them that access, and run these commands?" : "Run these commands?");
     return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
 }
 
-static void print_outcome(const struct protection *self) {
+/* --yes is older than the list of gains, so it does not accept them. */
+static enum errc get_consent(const struct cli *cli, const struct protection *self,
+                             const char *consent, struct err *err) {
+    const bool has_gains = json_array_size(self->gains) > 0 &&
+                           !texts_are_equal(arg_text(cli, "grant-access"), consent);
+
+    if (json_array_size(self->plan) > 0 && asks(cli)) {
+        return is_confirmed(has_gains) ? OK
+                                       : err_set(err, ERR_INVALID_REQUEST, "nothing was changed");
+    }
+    return has_gains ? refuse_gains(cli, self, consent, err) : OK;
+}
+
+/* The members have been asked about all steps, but only the first step can check whether the group
+ * may change its members now. */
+static void finish_dry_run(struct cli *cli, const struct protection *self, const char *consent) {
+    const json_t *step = json_array_get(self->plan, 0);
+    char many[COUNT_TEXT];
+
+    cli->status = EXIT_FINDINGS;
+    if (json_array_size(self->gains) > 0 && !cli->is_json) {
+        print(stdout, "To accept that access, add: --grant-access %s\n", consent);
+    }
+    if (json_array_size(self->obstacles) == 0 && !texts_have(step, "delete") &&
+        !texts_have(step, "--add-all-keys")) {
+        (void)group_plan_run(cli, step, true);
+    } else if (!cli->is_json) {
+        print(stdout, "Found %s. Nothing was changed.\n",
+              count_text(many, json_array_size(self->obstacles), "obstacle", "obstacles"));
+    }
+}
+
+/* --- the steps --- */
+
+static enum errc run_steps(struct cli *cli, const struct protection *self, size_t n,
+                           struct err *err) {
+    for (size_t i = 0; i < n; i++) {
+        const json_t *step = json_array_get(self->plan, i);
+
+        if (group_plan_run(cli, step, false) != 0) {
+            AUTO(json_text_release) json_t *words = texts_join(step, " ");
+
+            return err_set(
+                err, ERR_INVALID_REQUEST,
+                "the step `redoubt %.400s` has failed. The earlier steps stay in effect. "
+                "Remove the cause, and run `redoubt protect` again",
+                json_string_value(words));
+        }
+    }
+    return OK;
+}
+
+/* Until the group had the whole account, clients could still create secrets in any member. */
+static enum errc carry_out(struct cli *cli, struct protection *self, struct err *err) {
+    enum errc code = run_steps(cli, self, self->n_gathering, err);
+
+    if (code != OK || self->n_gathering == json_array_size(self->plan)) {
+        return code;
+    }
+    json_decref(self->groups);
+    code = group_plan_read(cli, &self->groups, err);
+    code = code == OK ? protection_list(cli, self, err) : code;
+    code = code == OK ? check_clashes(self, err) : code;
+    if (code == OK) {
+        protection_plan_rest(self, cli->server.region);
+    }
+    return code == OK ? run_steps(cli, self, json_array_size(self->plan), err) : code;
+}
+
+/* --- afterwards --- */
+
+/* The findings are those of `redoubt status`, so the two commands agree. */
+static void print_unprotected(struct cli *cli) {
+    AUTO(json_text_release) json_t *status = NULL;
+    struct err err = {.code = OK};
+    const json_t *loss;
+    size_t i;
+
+    if (server_retry(&cli->server, "ReadStatus", NULL, &status, &err) != OK) {
+        print(stdout, "The command could not check what is still unprotected: %s\n", err.message);
+        return;
+    }
+    json_array_foreach(member_get(status, "losses"), i, loss) {
+        if (i == 0) {
+            print(stdout, "Not protected, if a site were lost now:\n");
+        }
+        print(stdout, "  %s: %s\n", member_text(loss, "region"), member_text(loss, "what"));
+    }
+    if (i > 0) {
+        print(stdout, "`redoubt status` says what to do about that.\n");
+    }
+}
+
+static void print_outcome(struct cli *cli, const struct protection *self) {
     print(stdout, "The group %s protects account %s. %s\n", self->name, self->account,
           member_bool(self->wanted, "automatic")
               ? "It fails over by itself."
               : "With a third region or a witness, it could fail over by itself.");
-    if (self->keyed[0] != '\0') {
-        print(stdout, "%s has KMS keys of its own. To add them, run the command there too.\n",
-              self->keyed);
+    if (!self->is_fixed && self->low_region[0] == '\0') {
+        print(stdout,
+              "A failover can still change what callers may do. Preventing that would give some "
+              "callers more access. To see who they are, run: redoubt protect --fixed-regions\n");
+    } else if (!self->is_fixed) {
+        print(stdout,
+              "A failover can still change what callers may do, because %s has not finished "
+              "its upgrade. Run `redoubt protect` again afterwards.\n",
+              self->low_region);
     }
+    print_unprotected(cli);
 }
 
 static enum errc run_protect(struct cli *cli, struct err *err) {
     AUTO(protection_fini)
-    struct protection self = {.keys = json_array(), .secrets = json_array(), .plan = json_array()};
-    enum errc code = survey(cli, &self, err);
-    const json_t *step;
-    size_t i;
+    struct protection self = {.obstacles = json_array(), .gains = json_array()};
+    enum errc code = prepare(cli, &self, err);
+    char consent[CONSENT_TEXT];
 
-    code = code == OK ? (own_group(&self) != NULL ? plan_growth : plan_creation)(cli, &self, err)
-                      : code;
     if (code != OK) {
         return code;
     }
-    out_text(cli, "group", self.name);
-    out_member(cli, "steps", json_incref(self.plan));
-    json_array_foreach(cli->is_json ? NULL : self.plan, i, step) {
-        if (i == 0) {
-            print(stdout, "The plan:\n");
-        }
-        group_plan_print(stdout, step);
+    if (defers_consent(cli, &self)) {
+        leave_unfixed(cli, &self);
     }
-    step = json_array_get(self.plan, 0);
-    if (step != NULL && arg_on(cli, "dry-run")) {
-        /* Later steps depend on the first one, so only that can be tried. */
-        cli->status = EXIT_FINDINGS;
-        (void)(is_verb(step, "delete") || group_plan_run(cli, step, true));
+    name_consent(&self, consent);
+    print_plan(cli, &self, consent);
+    if (json_array_size(self.plan) > 0 && arg_on(cli, "dry-run")) {
+        finish_dry_run(cli, &self, consent);
         return OK;
     }
-    if (step != NULL && !arg_on(cli, "yes") && isatty(STDIN_FILENO) == 1 && !is_confirmed()) {
-        return err_set(err, ERR_INVALID_REQUEST, "nothing was changed");
-    }
-    code = carry_out(cli, &self, err);
-    if (code == OK && self.awaits_keys) {
-        (void)err_set(err, ERR_INVALID_REQUEST,
-                      "the account is not protected yet. Secrets in %s may need KMS keys that only "
-                      "a command in that region can add.",
-                      self.keyed);
-        return err_advise(err, ADVICE_PROTECT_ELSEWHERE, self.keyed, "protect");
-    }
+    code = json_array_size(self.obstacles) > 0 ? refuse_obstacles(&self, err)
+                                               : get_consent(cli, &self, consent, err);
+    code = code == OK ? carry_out(cli, &self, err) : code;
     if (code == OK && !cli->is_json) {
-        print_outcome(&self);
+        print_outcome(cli, &self);
     }
     return code;
 }
@@ -472,17 +326,20 @@ const struct command protect_commands[] = {
      .description =
          "Plans one failover group for the whole account in all regions, with a majority and "
          "automatic failover if there are three regions or a witness. The group takes in the "
-         "account's other groups, the secrets of all members, and this region's keys. On a "
-         "terminal the "
-         "command "
-         "asks before it runs the plan.\nRun it again after you add or lose a region. With "
-         "--dry-run the exit status is 3 if something would change.",
+         "account's other groups, and the secrets and keys of all members. The plan names the "
+         "callers who would gain access, and needs your consent for them. On a terminal the "
+         "command asks before it runs the plan.\nRun it again after an interruption, and after you "
+         "add or lose a region. With --dry-run the exit status is 3 if something would change.",
      .args = ARGS(OPT_DEFAULT_ACCOUNT, OPT_SERVER,
                   OPT(ARG_REGION, "without", "REGION",
                       "Leave this region out, or remove it from the group; may be repeated",
                       IS_REPEATED),
                   OPT_SWITCH("existing-keys", "Leave the existing KMS keys in their region",
                              .initial = "yes"),
+                  OPT(ARG_TEXT, "grant-access", "CODE",
+                      "Accept the gains of access that the plan has listed with this code"),
+                  OPT_SWITCH("fixed-regions", "Fail rather than leave access dependent on the "
+                                              "primary, if the account is protected already"),
                   OPT_SWITCH("yes", "Do not ask"), OPT_DRY_RUN, OPT_JSON),
      .example = "--dry-run\n--without us-east-1",
      .run = run_protect},

@@ -117,7 +117,7 @@ struct arg {
 #define OPT_ACCOUNT                                                                                \
     OPT(ARG_ACCOUNT, "account", "ACCOUNT", "The account, as twelve digits", .member = "account")
 
-enum { ARGS_MAX = 32, GROUP_SERVER = 100 };
+enum { ARGS_MAX = 40, GROUP_SERVER = 100 };
 
 struct arg_value {
     const char *text; /* borrowed from argv, or from the argument's default */

@@ -126,6 +126,9 @@ uint16_t command_level(enum command_type type, const ProtobufCMessage *message) 
         const Redoubt__KeyPut *put = (const Redoubt__KeyPut *)message;
         const Redoubt__Key *key = put->key;
 
+        if (key != NULL && key->region != NULL) {
+            return LEVEL_OF_FIXED_REGIONS;
+        }
         if ((key != NULL && key->group != NULL) || put->n_aliases + put->n_grants > 0) {
             return LEVEL_OF_GROUP_KEYS;
         }

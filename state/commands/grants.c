@@ -11,6 +11,7 @@
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/grants.h"
+#include "storage/related_keys.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -67,6 +68,7 @@ bool grant_is_valid(const Redoubt__Grant *grant) {
            text_is_at_most(grant->name, LIMIT_GRANT_NAME) &&
            text_is_at_most(grant->grantee_id, LIMIT_GRANT_PRINCIPAL) &&
            text_is_at_most(grant->retiring_id, LIMIT_GRANT_PRINCIPAL) &&
+           (grant->region == NULL || region_name_is_valid(grant->region)) &&
            operations_are_valid(grant) && context_is_valid(grant);
 }
 
@@ -154,7 +156,9 @@ void grant_create_apply(struct txn *txn, const struct apply_context *context,
     }
     key = state_key(txn, create->account, create->key_id);
     same_id = state_grant(txn, create->account, create->key_id, create->grant->id);
-    if (key == NULL || key->state != REDOUBT__KEY_STATE__KEY_ENABLED || same_id != NULL) {
+    if (key == NULL ||
+        !key_select(key, create->grant->region != NULL ? create->grant->region : "") ||
+        key->state != REDOUBT__KEY_STATE__KEY_ENABLED || same_id != NULL) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }

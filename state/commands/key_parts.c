@@ -60,7 +60,7 @@ struct key_parts key_parts_read(struct txn *txn, const char *account, const Redo
     struct key_parts parts = key_parts_read_grants(txn, account, key);
     struct alias_scan scan = {.key_id = key->id, .parts = &parts};
 
-    CHECK(view_each_alias(txn_view(txn), account, "", collect_alias, &scan) == OK);
+    CHECK(view_each_alias_in(txn_view(txn), account, EVERY_REGION, "", collect_alias, &scan) == OK);
     return parts;
 }
 

@@ -1,5 +1,6 @@
-/* Commands for KMS keys and their aliases. Grants are in grants.c. */
+/* Commands for KMS keys. Aliases are in aliases.c, and grants in grants.c. */
 #include "base/limits.h"
+#include "state/commands/aliases.h"
 #include "state/commands/apply.h"
 #include "state/commands/grants.h"
 #include "state/commands/groups/group_key_changes.h"
@@ -10,6 +11,7 @@
 #include "storage/key_copies.h"
 #include "storage/kms.h"
 #include "storage/kms_regions.h"
+#include "storage/related_keys.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -134,6 +136,7 @@ static void tell_key(const Redoubt__Key *key, Redoubt__Result *result) {
     told.n_rotations = key->group != NULL && key->n_rotations > 0 ? 1 : 0;
     told.rotations = told.n_rotations > 0 ? &key->rotations[key->n_rotations - 1] : NULL;
     told.policy = NULL;
+    told.n_related = 0;
     result->key = message_copy(&told.base);
 }
 
@@ -192,27 +195,52 @@ void key_put_apply(struct txn *txn, const struct apply_context *context, const R
  * id once the key is deleted. */
 
 /* Deletes a bounded number of the grants, so that other commands are not held up. Returns true if
- * that was all of them, in which case the aliases are deleted too. */
+ * that was all of them, in which case the aliases are deleted too. A key with related keys loses
+ * only the grants and aliases of the selected region. */
 static bool delete_parts(struct txn *txn, const struct apply_context *context, const char *account,
                          Redoubt__Key *key) {
     AUTO(key_parts_fini) struct key_parts parts = key_parts_read(txn, account, key);
+    const uint32_t before = key->grants;
 
-    for (size_t i = 0; i < parts.n_grants; i++) {
-        txn_delete_grant(txn, account, key->id, parts.grants[i]);
-        group_log_key_item(txn, context, context->group,
-                           key_item_of_grant(key->id, parts.grants[i]->id));
-    }
-    if (parts.n_grants == LIMIT_GRANTS_AT_ONCE && key->grants > LIMIT_GRANTS_AT_ONCE) {
-        key->grants -= LIMIT_GRANTS_AT_ONCE;
-        FIELD_SET(key, revision, key->revision + 1);
-        txn_put_key(txn, account, key);
-        return false;
-    }
+    do {
+        for (size_t i = 0; i < parts.n_grants; i++) {
+            if (key_has_grant(key, parts.grants[i])) {
+                txn_delete_grant(txn, account, key->id, parts.grants[i]);
+                group_log_key_item(txn, context, context->group,
+                                   key_item_of_grant(key->id, parts.grants[i]->id));
+                key->grants -= key->grants > 0 ? 1 : 0;
+            }
+        }
+        if (before - key->grants >= LIMIT_GRANTS_AT_ONCE && key->grants > 0) {
+            FIELD_SET(key, revision, key->revision + 1);
+            txn_put_key(txn, account, key);
+            return false;
+        }
+    } while (key->region != NULL && key_parts_next(txn, account, key, &parts));
     for (size_t i = 0; i < parts.n_aliases; i++) {
-        txn_delete_alias(txn, account, parts.aliases[i]);
+        alias_drop_key(txn, account, parts.aliases[i], key->id,
+                       key->n_related > 0 ? key->region : NULL);
         group_log_key_item(txn, context, context->group, key_item_of_alias(parts.aliases[i]));
     }
     return true;
+}
+
+/* Removes the selected key from its related keys. The waiting period of a primary key begins when
+ * its last replica key is gone. */
+static void delete_related(struct txn *txn, const Redoubt__KeyPurge *purge, Redoubt__Key *key) {
+    Redoubt__KeyRegion *entry = kms_region_find(key, key->region);
+    Redoubt__Key *last = key->related[--key->n_related];
+
+    if (entry != NULL) {
+        FIELD_SET(entry, is_deleted, true);
+    }
+    key_swap_parts(key, last);
+    key_release(&last);
+    kms_regions_settle(
+        &(struct kms_site){.region = key->region, .view = txn_view(txn), .now_ms = purge->now_ms},
+        key);
+    FIELD_SET(key, revision, key->revision + 1);
+    txn_put_key(txn, purge->account, key);
 }
 
 static bool is_due(const Redoubt__KeyPurge *purge, const Redoubt__Key *key) {
@@ -231,84 +259,20 @@ void key_purge_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     key = state_key(txn, purge->account, purge->key_id);
-    if (key == NULL || !is_due(purge, key)) {
+    if (key == NULL || !key_select(key, purge->region != NULL ? purge->region : "") ||
+        !is_due(purge, key)) {
         return;
     }
     if (!delete_parts(txn, context, purge->account, key)) {
         return; /* grants remain, so the job will propose the command again */
     }
-    txn_delete_key(txn, purge->account, purge->key_id);
+    if (key->n_related > 0) {
+        delete_related(txn, purge, key);
+    } else {
+        txn_delete_key(txn, purge->account, purge->key_id);
+    }
     group_log_key_item(txn, context, context->group, key_item_of_key(key->id));
     text_set(&result->name, purge->key_id);
-}
-
-/* ALIAS_PUT creates an alias or points it to another KMS key. The proposer validates the request.
- * If the alias or the key has changed since, the result is ERR_OUTDATED and the proposer
- * retries. */
-
-static bool has_room(struct txn *txn, const char *account) {
-    size_t keys;
-    size_t aliases;
-
-    state_key_count(txn, account, &keys, &aliases);
-    return aliases < LIMIT_KEY_ALIASES;
-}
-
-/* An alias cannot move between a group and a region, because its row would then be wrong. */
-static bool changes_owner(struct txn *txn, const struct apply_context *context, const char *account,
-                          const char *former_id) {
-    AUTO(key_release) Redoubt__Key *former = state_key(txn, account, former_id);
-    bool is_owned = false;
-
-    CHECK(view_key_is_owned(txn_view(txn), former, &is_owned) == OK);
-    return is_owned != (context->group != NULL);
-}
-
-void alias_put_apply(struct txn *txn, const struct apply_context *context,
-                     const Redoubt__AliasPut *put, Redoubt__Result *result) {
-    AUTO(text_release) char *present = NULL;
-    AUTO(key_release) Redoubt__Key *key = NULL;
-
-    if (!account_is_valid(put->account) || !kms_name_is_valid(put->alias) ||
-        !kms_name_is_valid(put->key_id)) {
-        refuse_malformed(result);
-        return;
-    }
-    present = state_alias(txn, put->account, put->alias);
-    key = state_key(txn, put->account, put->key_id);
-    if (key == NULL || kms_is_scheduled(key) || (present != NULL) == put->is_new ||
-        (present != NULL && changes_owner(txn, context, put->account, present))) {
-        refuse_default(result, ERR_OUTDATED);
-        return;
-    }
-    if (put->is_new && !has_room(txn, put->account)) {
-        refuse(result, ERR_KMS_LIMIT_EXCEEDED,
-               "The account has reached the limit of %d aliases in this region.",
-               LIMIT_KEY_ALIASES);
-        return;
-    }
-    txn_put_alias(txn, put->account, put->alias, put->key_id);
-    group_log_key_item(txn, context, context->group, key_item_of_alias(put->alias));
-}
-
-/* ALIAS_DELETE deletes an alias and leaves its key unchanged. If the alias no longer exists, the
- * result is ERR_OUTDATED. The proposer then retries, and returns the proper error to the client. */
-
-void alias_delete_apply(struct txn *txn, const struct apply_context *context,
-                        const Redoubt__AliasDelete *alias, Redoubt__Result *result) {
-    AUTO(text_release) char *present = NULL;
-
-    if (!account_is_valid(alias->account) || !kms_name_is_valid(alias->alias)) {
-        refuse_malformed(result);
-        return;
-    }
-    present = state_alias(txn, alias->account, alias->alias);
-    if (present == NULL) {
-        refuse_default(result, ERR_OUTDATED);
-        return;
-    }
-    txn_delete_alias(txn, alias->account, alias->alias);
-    group_log_key_item(txn, context, context->group, key_item_of_alias(alias->alias));
 }
 
 void key_copies_apply(struct txn *txn, const struct apply_context *context,

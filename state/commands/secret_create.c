@@ -2,6 +2,7 @@
  * docs/reference/aws.md 3.2. */
 #include "state/commands/apply.h"
 #include "state/commands/groups/group_changes.h"
+#include "state/commands/groups/group_guards.h"
 #include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
@@ -138,6 +139,7 @@ void secret_create_apply(struct txn *txn, const struct apply_context *context,
     }
     group_note_key(txn, context, secret, create->signed_kms_key_id);
     (void)group_add_replicas(context, secret, create->targets, create->n_targets);
+    group_restore_regions(txn, context, secret, create->regions);
     secret_store(txn, context, account, secret);
     for (size_t i = 0; i < create->n_targets; i++) {
         if (!group_serves_region(context, create->targets[i]->region)) {

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
+#include "state/commands/groups/group_guards.h"
 #include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
@@ -100,6 +101,7 @@ static void update_primary(struct txn *txn, const struct apply_context *context,
     if (update->kms_key_id != NULL) {
         set_key(txn, update, secret);
         group_change_key(txn, context, secret, update->signed_kms_key_id);
+        group_restore_regions(txn, context, secret, update->regions);
     }
     if (update->value != NULL || update->description != NULL || update->type != NULL ||
         update->kms_key_id != NULL) {

@@ -5,6 +5,7 @@
 #include "crypto/keyring.h"
 #include "state/commands/command.h"
 #include "storage/kms_regions.h"
+#include "storage/related_keys.h"
 #include "storage/vault.h"
 
 #include <stdatomic.h>
@@ -309,7 +310,8 @@ static bool key_versions_are_valid(const Redoubt__Key *key) {
 static bool key_group_is_valid(const Redoubt__Key *key) {
     const Redoubt__KeyGroup *group = key->group;
     bool is_valid =
-        key->is_customers && key->multi_region == NULL && group->has_id &&
+        key->is_customers && group->has_id &&
+        (group->origin == NULL || region_name_is_valid(group->origin)) &&
         region_name_is_valid(group->home) &&
         (!group->has_pending_version || vault_key_version(key, group->pending_version) != NULL);
 
@@ -319,21 +321,41 @@ static bool key_group_is_valid(const Redoubt__Key *key) {
     return is_valid;
 }
 
+static bool key_part_is_valid(const Redoubt__Key *key, const Redoubt__Key *part) {
+    return part->has_state && part->state >= REDOUBT__KEY_STATE__KEY_ENABLED &&
+           part->state <= (key->multi_region != NULL
+                               ? REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION
+                               : REDOUBT__KEY_STATE__KEY_PENDING_DELETION) &&
+           (part->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION) == part->has_deletion_ms &&
+           time_is_valid(part->has_created_ms, part->created_ms) &&
+           time_is_absent_or_valid(part->has_deletion_ms, part->deletion_ms) &&
+           text_is_at_most(part->description, UTF8_MAX * LIMIT_KEY_DESCRIPTION) &&
+           text_is_at_most(part->policy, UTF8_MAX * LIMIT_KEY_POLICY) &&
+           part->n_tags <= LIMIT_KEY_TAGS && tags_are_valid(part->tags, part->n_tags);
+}
+
+static bool key_parts_are_valid(const Redoubt__Key *key) {
+    const bool has_parts =
+        key->multi_region != NULL && key->group != NULL && !key->group->is_released;
+    bool is_valid =
+        has_parts ? key->n_related < LIMIT_KEY_REGIONS : key->region == NULL && key->n_related == 0;
+
+    for (size_t i = 0; is_valid && i < key_count_parts(key); i++) {
+        const Redoubt__Key *part = key_part_at(key, i);
+
+        is_valid = key_part_is_valid(key, part) &&
+                   (!has_parts ||
+                    (region_name_is_valid(part->region) && key_part_of(key, part->region) == part &&
+                     part->pending_window_days >= 0 && part->pending_window_days <= INT16_MAX));
+    }
+    return is_valid;
+}
+
 bool kms_key_is_valid(const Redoubt__Key *key) {
-    return key != NULL && kms_name_is_valid(key->id) && key->has_state &&
+    return key != NULL && kms_name_is_valid(key->id) &&
            (key->group == NULL || key_group_is_valid(key)) &&
-           key->state >= REDOUBT__KEY_STATE__KEY_ENABLED &&
-           (key->multi_region != NULL
-                ? key->state <= REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION &&
-                      kms_shared_is_valid(key)
-                : key->state <= REDOUBT__KEY_STATE__KEY_PENDING_DELETION) &&
-           (key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION) == key->has_deletion_ms &&
-           time_is_valid(key->has_created_ms, key->created_ms) &&
-           time_is_absent_or_valid(key->has_deletion_ms, key->deletion_ms) &&
+           (key->multi_region == NULL || kms_shared_is_valid(key)) && key_parts_are_valid(key) &&
            time_is_absent_or_valid(key->has_next_rotation_ms, key->next_rotation_ms) &&
-           text_is_at_most(key->description, UTF8_MAX * LIMIT_KEY_DESCRIPTION) &&
-           text_is_at_most(key->policy, UTF8_MAX * LIMIT_KEY_POLICY) &&
-           key->n_tags <= LIMIT_KEY_TAGS && tags_are_valid(key->tags, key->n_tags) &&
            key_versions_are_valid(key);
 }
 

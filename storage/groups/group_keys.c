@@ -77,6 +77,12 @@ bool group_key_is_shared(const Redoubt__Grouped *grouped, const char *region) {
            (replica == NULL || replica->kms_key_id == NULL);
 }
 
+const Redoubt__RegionKey *grouped_guard(const Redoubt__Grouped *grouped, const char *region) {
+    const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);
+
+    return replica != NULL ? replica->guard : NULL;
+}
+
 bool group_key_is_unconfirmed(const Redoubt__GroupConfig *config, const Redoubt__Secret *secret,
                               const char *region) {
     const char *key = secret->kms_key_id;

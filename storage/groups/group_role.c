@@ -133,6 +133,15 @@ bool group_has_name(const Redoubt__GroupConfig *config, const char *region) {
     return group_find_member(config, region) != NULL || group_keeps_name(config, region);
 }
 
+size_t group_count_names(const Redoubt__GroupConfig *config) {
+    return config->n_members + config->n_kept_names;
+}
+
+const char *group_name_at(const Redoubt__GroupConfig *config, size_t index) {
+    return index < config->n_members ? config->members[index]->region
+                                     : config->kept_names[index - config->n_members];
+}
+
 bool group_had_member(const Redoubt__GroupConfig *config, const char *region) {
     for (size_t i = 0; i < config->n_former_members; i++) {
         if (strcmp(config->former_members[i], region) == 0) {

@@ -49,6 +49,9 @@ bool group_keeps_name(const Redoubt__GroupConfig *config, const char *region);
 /* Returns true if `region` is a member, or a former member whose name the group has kept. Clients
  * may sign requests for such a region and use it in the ARNs of the group's secrets. */
 bool group_has_name(const Redoubt__GroupConfig *config, const char *region);
+/* The names are the full members, followed by the kept names. */
+size_t group_count_names(const Redoubt__GroupConfig *config);
+const char *group_name_at(const Redoubt__GroupConfig *config, size_t index);
 /* Returns true if `region` is no longer a member, and is listed in `former_members` or
  * `kept_names`. */
 bool group_had_member(const Redoubt__GroupConfig *config, const char *region);

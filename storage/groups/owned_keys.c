@@ -1,6 +1,8 @@
 #include "storage/groups/owned_keys.h"
 
+#include "storage/groups/group_keys.h"
 #include "storage/groups/group_role.h"
+#include "storage/related_keys.h"
 #include "storage/vault.h"
 
 #include <stdio.h>
@@ -65,6 +67,12 @@ bool group_owns_key(const Redoubt__Group *group, const Redoubt__Key *key) {
            !key->group->is_released;
 }
 
+bool group_lacks_key(const Redoubt__Group *group, const Redoubt__Key *key, const char *here) {
+    const Redoubt__Key *part = key_part_of(key, here);
+
+    return !group_owns_key(group, key) || (part != NULL && part->is_unshared);
+}
+
 Redoubt__Group *groups_find_owner(const Redoubt__Groups *groups, const Redoubt__Key *key) {
     Redoubt__Group *group =
         key != NULL && key->group != NULL ? groups_find_id(groups, key->group->id) : NULL;
@@ -79,7 +87,7 @@ Redoubt__Group *groups_find_item(const Redoubt__Groups *groups, const char *acco
 }
 
 enum errc view_owned_key(const struct view *view, const Redoubt__Group *group, const char *name,
-                         Redoubt__Key **ret) {
+                         const char *region, Redoubt__Key **ret) {
     char *key_id = NULL;
     struct err unused;
 
@@ -87,7 +95,8 @@ enum errc view_owned_key(const struct view *view, const Redoubt__Group *group, c
     if (group == NULL || !group->config->owns_keys || name == NULL) {
         return OK;
     }
-    enum errc code = vault_resolve_key(view, group->config->account, name, &key_id, &unused);
+    enum errc code =
+        vault_resolve_key_in(view, group->config->account, name, region, &key_id, &unused);
 
     code = code == OK ? view_key(view, group->config->account, key_id, ret) : code;
     free(key_id);
@@ -96,6 +105,25 @@ enum errc view_owned_key(const struct view *view, const Redoubt__Group *group, c
         *ret = NULL;
     }
     return errc_http_status(code) >= 500 ? code : OK;
+}
+
+enum errc view_common_key(const struct view *view, const Redoubt__Group *group, const char *name,
+                          const char *region, Redoubt__Key **ret) {
+    struct alias_targets targets;
+    enum errc code = view_owned_key(view, group, name, region, ret);
+
+    if (*ret == NULL || (group->config->fixed_home != NULL && !group->config->gathers)) {
+        return code;
+    }
+    code = view_alias_targets(view, group->config->account, group_key_short(name), &targets);
+    /* While the group gathers, a region without a target may still have an alias of its own. */
+    if (code != OK || (group->config->gathers ? alias_targets_are_regional(&targets) &&
+                                                    alias_targets_find(&targets, region) == NULL
+                                              : alias_targets_differ(&targets))) {
+        redoubt__key__free_unpacked(*ret, NULL);
+        *ret = NULL;
+    }
+    return code;
 }
 
 enum errc view_key_is_owned(const struct view *view, const Redoubt__Key *key, bool *ret) {

@@ -55,10 +55,31 @@ static inline bool key_is_from_group(const Redoubt__Key *key, uint64_t group_id)
 /* Returns true if the group owns the key now. `group` and `key` may be NULL. */
 bool group_owns_key(const Redoubt__Group *group, const Redoubt__Key *key);
 
-/* `name` is a key's id, ARN or alias. Sets *ret to that key if the group owns it, and otherwise to
- * NULL. `group` and `name` may be NULL. The caller owns *ret. */
+/* Returns true if `here`, this region, has the key as a regional one. The related keys of a
+ * multi-Region key join a group one by one. `group` may be NULL. */
+bool group_lacks_key(const Redoubt__Group *group, const Redoubt__Key *key, const char *here);
+
+/* Returns true if a new key of this kind belongs to the group. */
+static inline bool group_takes_key(const Redoubt__GroupConfig *config, bool is_multi_region) {
+    return config->takes_keys && (!is_multi_region || config->fixed_home != NULL);
+}
+
+/* Returns true if the group's aliases can have a target for each signing region. Every member of
+ * such a group has LEVEL_OF_ALIAS_TARGETS. */
+static inline bool group_has_alias_targets(const Redoubt__GroupConfig *config) {
+    return config->marks_former_keys || config->fixed_home != NULL;
+}
+
+/* `name` is a key's id, ARN or alias, as a caller has named it for `region`. NULL is this region.
+ * Sets *ret to that key if the group owns it, and otherwise to NULL. `group` and `name` may be
+ * NULL. The caller owns *ret. */
 MUSTCHECK enum errc view_owned_key(const struct view *view, const Redoubt__Group *group,
-                                   const char *name, Redoubt__Key **ret);
+                                   const char *name, const char *region, Redoubt__Key **ret);
+/* Works like view_owned_key, but finds only a key that a secret of that KmsKeyId has in all
+ * members. Without fixed regions, an alias with several targets gives each member its own key.
+ * `region` must not be NULL. */
+MUSTCHECK enum errc view_common_key(const struct view *view, const Redoubt__Group *group,
+                                    const char *name, const char *region, Redoubt__Key **ret);
 /* Sets *ret to true if some group owns the key. */
 MUSTCHECK enum errc view_key_is_owned(const struct view *view, const Redoubt__Key *key, bool *ret);
 

@@ -1,6 +1,7 @@
 """The cures of `redoubt status` for failover groups. The worlds follow most of them after random faults too, and they also replace sites that
 `init` and `invite` have made."""
 import contextlib
+import json
 import re
 import threading
 import time
@@ -13,6 +14,7 @@ import witness
 from cluster import REGIONS, Cluster, eventually
 from cure_tests import cure, restart, set_links
 from groups import EAST, EUROPE, GROUP, WEST
+from key_boundaries import Site, deny, only_in
 from releases import release_binary
 from runbook import region_command
 from test_group_home import rebuild
@@ -269,3 +271,22 @@ def test_a_regions_only_node_is_cloned():
     with Cluster([EAST, WEST]) as cluster, clone(cluster.start(), WEST) as start_clone:
         expect_stop(start_clone())
         cure(cluster, "node_cloned", stop_duplicate=lambda node: None)
+
+
+@pytest.mark.parametrize("prefix", ["app/", ""])
+def test_a_failover_would_change_a_users_access(prefix):
+    with Cluster() as cluster:
+        Site(cluster.start().wait_idle()).user(deny("secretsmanager:PutSecretValue", Condition=only_in(WEST)))
+        groups.create(cluster, prefix=prefix, options=AUTOMATIC)
+        cure(cluster, "group_failover_affects_callers")
+        assert groups.show(cluster, EAST)["fixed_regions"]
+
+
+def test_protect_was_interrupted():
+    with Cluster() as cluster:
+        cluster.start().wait_idle().client(WEST).create_secret(Name=NAME, SecretString="first")
+        first, *_ = json.loads(groups.run(cluster, EAST, "protect", "--dry-run", "--json").stdout)["steps"]
+        groups.command(cluster, EAST, *first)
+        cure(cluster, "group_gathering")
+        cluster.kill(WEST)
+        write(cluster, EUROPE)

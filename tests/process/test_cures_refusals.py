@@ -13,6 +13,7 @@ import witness
 from cluster import BINARY, DOOR_OFFSETS, REGIONS, Cluster, eventually
 from cure_tests import overcome, restart, run
 from groups import EAST, EUROPE, GROUP, WEST
+from key_boundaries import Site, allow
 from releases import release_binary
 from runbook import region_command
 from test_cures_groups import MAJORITY, NAME, SPARE, some_regions, write  # noqa: F401 (some_regions is the fixture `start`)
@@ -121,13 +122,13 @@ def test_the_upgrade_is_not_finished():
         assert groups.wait_settled(cluster, EAST, "all")["automatic"]
 
 
-def test_protect_goes_on_in_another_region():
+def test_protect_would_let_a_user_in():
     with Cluster() as cluster:
-        cluster.start()
+        Site(cluster.start()).user(allow("secretsmanager:*", f"arn:aws:secretsmanager:{EAST}:*"), allow("kms:*"))
         for region in (WEST, EUROPE):
             key = cluster.client(region, service="kms").create_key()["KeyMetadata"]["KeyId"]
             cluster.client(region).create_secret(Name=f"{region}/db", SecretString=region, KmsKeyId=key)
-        overcome(cluster, ["protect_elsewhere"], WEST, "protect")
+        overcome(cluster, ["access_would_grow"], WEST, "protect")
         groups.wait_settled(cluster, EAST, "all")
         assert [cluster.client(EAST).get_secret_value(SecretId=f"{region}/db")["SecretString"] for region in (WEST, EUROPE)] == [WEST, EUROPE]
 

@@ -127,6 +127,7 @@ class Deployment:
                    "MoveIdentityHome": {"region": EAST},
                    "ChangeSettings": {"document": json.dumps({"quotas.tags": "60"})},
                    "ListRegionalKeys": {"account": ACCOUNT}, "ListRegionalSecrets": {"account": ACCOUNT},
+                   "ListAccessGains": {"account": ACCOUNT},
                    "ListNameReaders": {"name": self.region},
                    "SignOutPerson": {"account": ACCOUNT, "user": "signed-out"},
                    "InviteMachine": {"account": ACCOUNT},

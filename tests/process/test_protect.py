@@ -1,5 +1,4 @@
 """`redoubt protect`, and what `redoubt status` says about the loss of a site."""
-import contextlib
 import json
 import os
 import pty
@@ -83,16 +82,16 @@ def test_existing_groups_are_taken_in():
         groups.create(cluster, "ops", "ops/", options=("--acks", "majority", "--reads", "linearizable"))
         groups.command(cluster, EAST, "switchover", "--group", "ops", "--to", EUROPE)
         new_key(cluster)
-        for name, refusal in (("other", "each have a secret named other"), ("app", f"run in {WEST}: redoubt protect")):
-            cluster.client(WEST).create_secret(Name=name, SecretString="value")
-            assert refusal in protect(cluster, status=1) and names(cluster) == ["apps", "ops"]
-            cluster.client(WEST).delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
+        cluster.client(WEST).create_secret(Name="other", SecretString="value")
+        assert "each have a secret named other" in protect(cluster, status=1) and names(cluster) == ["apps", "ops"]
+        cluster.client(WEST).delete_secret(SecretId="other", ForceDeleteWithoutRecovery=True)
+        cluster.client(WEST).create_secret(Name="app", SecretString="app")
         cluster.client(WEST).create_secret(Name="western", SecretString="western")
         protect(cluster)
         group = groups.wait_settled(cluster, EAST)
         assert names(cluster) == ["apps"] and (group["prefix"], group["automatic"], group["reads"]) == ("", True, "linearizable")
         expect(cluster)
-        for name in ("app/a", "ops/b", "other", "western"):
+        for name in ("app/a", "ops/b", "other", "app", "western"):
             assert cluster.client(EUROPE).get_secret_value(SecretId=name)["SecretString"] == name
 
 
@@ -105,15 +104,13 @@ def test_secrets_and_keys_of_other_regions_are_taken_in_under_writes():
                    "west/a": (WEST, {"KmsKeyId": keys[WEST]}), "west/b": (WEST, {"AddReplicaRegions": [{"Region": EUROPE}]}), "zone": (EAST, {})}
         arns = {name: cluster.client(region).create_secret(Name=name, SecretString=name, **more)["ARN"] for name, (region, more) in secrets.items()}
         wait_in_sync(cluster.client(WEST), "west/b", [EUROPE])
-        assert f"run in {EUROPE}: redoubt protect" in protect(cluster, node=WEST, status=1)
-        assert "--prefix west/ " in protect(cluster, "--dry-run", node=EUROPE, status=3)
+        assert "Found 0 obstacles" in protect(cluster, "--dry-run", node=WEST, status=3) and names(cluster) == []
 
         writer, written = cluster.client(WEST, retries=5), []
         with ThreadPoolExecutor() as pool:
             running = pool.submit(protect, cluster, node=EUROPE)
             while not running.done():
-                with contextlib.suppress(writer.exceptions.InvalidParameterException):  # a replica refuses a write until the group has it
-                    written.append(writer.put_secret_value(SecretId="west/b", SecretString="west/b")["VersionId"])
+                written.append(writer.put_secret_value(SecretId="west/b", SecretString="west/b")["VersionId"])
                 time.sleep(0.2)
             running.result()
         expect(cluster)

@@ -5,6 +5,7 @@ import json
 import shutil
 
 import botocore.credentials
+import pytest
 
 from balancer import round_robin
 from cluster import BINARY, REGIONS, create_client, eventually
@@ -20,10 +21,10 @@ REPLACEMENT = "ap-south-1"
 
 
 class BalancedPlace(Place):
-    """All clients sign for EAST, and have the balancer as their only endpoint."""
+    """Clients sign for EAST by default, and have the balancer as their only endpoint."""
 
-    def __init__(self):
-        super().__init__(regions=(*REGIONS, REPLACEMENT))
+    def __init__(self, regions=(*REGIONS, REPLACEMENT)):
+        super().__init__(regions=regions)
         self.balancer_port = free_port()
         self.url = f"http://127.0.0.1:{self.balancer_port}"
         self.keys = None
@@ -119,3 +120,22 @@ def test_clients_need_no_change_when_their_region_is_destroyed_and_replaced():
         tofu.run("destroy", "-auto-approve")
         assert json.loads((tofu.folder / "terraform.tfstate").read_text())["resources"] == []
         assert place.balanced_client("kms").describe_key(KeyId=arns["key"])["KeyMetadata"]["KeyState"] == "PendingDeletion"
+
+
+@pytest.mark.parametrize("is_protected", [False, True], ids=["before protect", "after protect"])
+def test_a_configuration_for_two_regions_outlives_the_first_one(is_protected):
+    program = find_tool("OpenTofu", "tofu", "opentofu", "terraform-provider-aws")
+    with BalancedPlace(REGIONS) as place, place.balance(*REGIONS):
+        protect = functools.partial(place.run, BINARY, "protect", "--config", place.folder / EAST / "redoubt.conf")
+        tofu = Tofu(program, place, "", "tofu_two_regions")
+        if is_protected:
+            protect()
+        tofu.run("apply", "-auto-approve")
+        protect()
+        tofu.run("plan", "-detailed-exitcode", status=EMPTY)
+
+        place.fault("kill", EAST)
+        shutil.rmtree(place.folder / EAST)
+        eventually(lambda: place.has_left("all") and place.has_left("@identities"), every=0.2, what="another primary")
+        tofu.run("plan", "-detailed-exitcode", status=EMPTY)
+        tofu.run("destroy", "-auto-approve")

@@ -27,18 +27,6 @@ KNOWN = [
           "refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
 
-    # `protect` on an account that is in use
-    Known("protect-changes-access", "`protect` lets callers read what they could not read, and locks others out.",
-          "access", "after-protect !unanswered", (1, 3, 5)),
-    Known("failover-changes-access", "Conditions on the region give another result when another member is the primary.",
-          "access", "caller-guard-rail|caller-by-primary|caller-not-at-home !after-protect", (1, 5, 7)),
-    Known("members-decide-differently", "If a replica had another key than its primary, a caller's access depends on the member that answers.",
-          "access", "caller-without-keys secret-keyed/replica !unanswered", (1020091,)),
-    Known("multi-region-keys", "`protect` skips multi-Region keys. They keep it from protecting the account, and from replacing a site.",
-          "cure", "multi-region-key kind-loss_of_keys|kind-loss_of_secrets|step-protect|step-failover-group", (573, 19, 31)),
-    Known("equal-aliases", "`protect` cannot take the keys of several regions if they have the same alias.",
-          "cure", "equal_aliases kind-loss_of_keys|kind-loss_of_secrets", (1000047, 1000081)),
-
     # Lost sites
     Known("advice-for-a-lost-site", "`invite` advises a command on a site that is lost.", "advice", "step-invite", (573, 3)),
     Known("removed-site-serves", "A site that was replaced and boots again passes /readyz?current. If it has heard of its removal, it also "

@@ -108,10 +108,10 @@ class Operator(cures.Person):
                 self.switch_on_by_mistake(self.haste, words[-1])
             yield done
 
-    def follow_refusals(self, node, words, done):
+    def follow_refusals(self, node, words, done, **patience):
         """Follows the cures of a refused command, and returns the last outcome. Advice with a question gives up something that `status` has
-        not announced, so the operator declines it."""
-        while (refusal := cures.refusal_in(done)) and "question" not in refusal["cure"]:
+        not announced, so the operator declines it. The gains of access that `protect` has listed are accepted, and the access table checks them."""
+        while (refusal := cures.refusal_in(done)) and ("question" not in refusal["cure"] or refusal["kind"] == "access_would_grow"):
             advised, *rest = refusal["cure"]["steps"]
             if self.is_lost(advised["region"]):
                 self.world.report("advice", f"redoubt {words[0]} advises a command in {advised['region']}, which is lost", [f"step-{words[0]}"])
@@ -119,7 +119,7 @@ class Operator(cures.Person):
             self.count_try(f"{advised['region']}$ {advised['command']}", "the refusals advise each other")
             self.world.access.announcements += done.stdout
             cure_words = advised["command"].split()[1:]
-            done = self.deployment.run(advised["region"], *cure_words)
+            done = self.deployment.run(advised["region"], *cure_words, **patience)
             if rest and done.returncode == 0:
                 done = self.deployment.run(node, *words)
             else:

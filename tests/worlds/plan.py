@@ -19,8 +19,8 @@ FAULTS = {"isolate": 0.7, "cut": 0.35, "kill": 0.5, "power_cut": 0.15, "pause": 
 # A second generator chooses from the following tables, so that their growth leaves the earlier choices of a seed as they are.
 MORE_FAULTS = {"clone": 0.1, "wrong_start": 0.12}
 INSTALLED_FAULTS = {"replace": 0.3, "replace_two": 0.2, "rebuild": 0.15}
-PAST = {"scattered": 0.5, "replicas": 0.5, "regional_keys": 0.4, "former_key": 0.3, "replica_key": 0.1, "equal_aliases": 0.08,
-        "lone_multi_region_key": 0.06, "multi_region_pair": 0.08}
+PAST = {"scattered": 0.5, "replicas": 0.5, "regional_keys": 0.4, "former_key": 0.3, "replica_key": 0.3, "equal_aliases": 0.3,
+        "lone_multi_region_key": 0.2, "multi_region_pair": 0.3}
 # The remainder of the seed by 8 decides whether the manual's commands build the deployment, and whether the world has an aim.
 INSTALLED_SEEDS, AIMED_SEEDS = (1, 3, 5, 7), (5, 6)
 
@@ -44,6 +44,8 @@ class Plan:
     witness: str | None = None
     is_installed: bool = False  # `init`, `invite`, `join` and `protect` make the deployment
     past: list[str] = dataclasses.field(default_factory=list)  # functions of past.py, which run before `protect`
+    mishap: str | None = None  # the first `protect` meets its "interruption", or the "loss" of the primary
+    mishap_seconds: float = 0  # after the start of that command
     aim: str | None = None  # a key of AIMS
     interrupts: bool = False  # some administrative commands are killed
     checks_sdk: bool = False  # a current SDK writes right after a fault has struck the healthy group
@@ -66,6 +68,13 @@ def aim_of(seed: int) -> str | None:
     return list(AIMS)[(seed // 8 * len(AIMED_SEEDS) + seed % 2) % len(AIMS)] if seed % 8 in AIMED_SEEDS else None
 
 
+def begin(seed: int) -> tuple[Plan, random.Random, random.Random]:
+    """Returns the plan, and the generators of the nemesis and of the rest. The faults of a seed hardly depend on how the product answers."""
+    nemesis_rng = random.Random(seed)
+    rng = random.Random(nemesis_rng.random())
+    return choose(seed, nemesis_rng), nemesis_rng, rng
+
+
 def choose(seed: int, rng: random.Random) -> Plan:
     plan, more = by_hand(seed, rng), random.Random(f"more {seed}")
     plan = dataclasses.replace(plan, checks_sdk=more.random() < 0.5, faults=plan.faults + some(MORE_FAULTS, more),
@@ -73,7 +82,9 @@ def choose(seed: int, rng: random.Random) -> Plan:
     needs = AIMS[plan.aim].needs if plan.aim else {}
     if needs.get("is_installed", seed % 8 in INSTALLED_SEEDS):
         plan = installed(plan, more)
-    return aimed(plan, needs, more) if plan.aim else plan
+    if plan.aim:
+        return aimed(plan, needs, more)
+    return dataclasses.replace(plan, mishap=more.choice((None, "interruption", "loss")), mishap_seconds=6 * more.random()**2) if plan.past else plan
 
 
 def installed(plan: Plan, rng: random.Random) -> Plan:

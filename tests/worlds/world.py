@@ -3,7 +3,6 @@ import dataclasses
 import datetime
 import json
 import pathlib
-import random
 import sys
 import tempfile
 import threading
@@ -43,9 +42,7 @@ class Violation:
 
 class World:
     def __init__(self, seed):
-        self.nemesis_rng = random.Random(seed)  # the faults of a seed hardly depend on how the product answers
-        self.rng = random.Random(self.nemesis_rng.random())
-        self.plan = plan.choose(seed, self.nemesis_rng)
+        self.plan, self.nemesis_rng, self.rng = plan.begin(seed)
         self.lines, self.violations, self.facts, self.circumstances = [], [], [], {self.plan.mode, *["witness"] * bool(self.plan.witness)}
         self.writes = []  # the name of each acknowledged new value, with the times at which its write began and ended
         self.last_key_time = self.calm_since = self.keyed_secret = None
@@ -161,8 +158,17 @@ class World:
         for name in ("home", *self.plan.past):
             getattr(past, name)(self)
         self.access.take()
-        self.access.announcements = self.deployment.run(self.deployment.members[0], "protect", **self.nemesis.patience()).stdout
+        first, mishap, delay = self.deployment.members[0], self.plan.mishap, self.plan.mishap_seconds
+        patience = {"seconds": delay} if mishap == "interruption" else {}
+        loss = threading.Timer(delay, lambda: self.nemesis.kill(self.nemesis.find_primary() or first) if mishap == "loss" else None)
+        loss.start()
+        self.circumstances.update([f"protect-{mishap}"] * bool(mishap))
+        done = self.deployment.run(first, "protect", **patience)
+        done = self.operator.follow_refusals(first, ["protect"], done, **patience)
+        self.access.announcements += done.stdout
+        loss.join()
         self.operator.repair()
+        self.nemesis.heal()
         self.access.compare("protect")
 
     def set_up(self):

@@ -2,6 +2,7 @@
 
 #include "api/admin/groups/group_needs.h"
 #include "api/admin/groups/group_options.h"
+#include "api/admin/groups/group_scope.h"
 #include "api/admin/groups/group_witnesses.h"
 #include "base/node_id.h"
 #include "model/secret_id.h"
@@ -26,7 +27,12 @@ enum {
  * group_needs.h. */
 #define IN(X)                                                                                      \
     IN_ID(X, id, F_NONE)                                                                           \
-    IN_REGION(X, F_REQ) IN_DOCUMENT(X) IN_TEXT(X, needs, F_UNTOLD, LIMIT_IDENTITY_DOCUMENT)
+    IN_REGION(X, F_REQ)                                                                            \
+    IN_DOCUMENT(X)                                                                                 \
+    IN_TEXT(X, needs, F_UNTOLD, LIMIT_IDENTITY_DOCUMENT)                                           \
+    IN_TEXT(X, add_keys, F_NONE, LIMIT_GROUP_NEW_KEYS *LIMIT_ALIAS)                                \
+    IN_TEXT(X, writer, F_UNTOLD, LIMIT_IDENTITY_DOCUMENT)                                          \
+    OP_PLAIN(X, BOOL, forecast, "forecast")
 OP_IN(IN)
 
 #define SHAPE_SELF struct group_obstacle
@@ -135,7 +141,7 @@ static bool check_secret(void *arg, const Redoubt__Secret *secret) {
                 group_needs_add_unmarked(&check->needs, secret, region);
             }
         }
-    } else if (is_own && secret->group == NULL) {
+    } else if (is_own && secret->group == NULL && !checks->config->gathers) {
         check_secret_of_member(check, secret);
     }
     (void)snprintf(check->after, sizeof(check->after), "%s", secret->name);
@@ -279,7 +285,7 @@ static enum errc scan_secrets(struct task *task) {
         code =
             view_each_alias(task->view, checks->config->account, "", check_unlisted_alias, check);
     }
-    if (code == OK && is_primary(task) && checks->config->owns_keys) {
+    if (code == OK && is_primary(task) && checks->config->owns_keys && !checks->config->gathers) {
         code = group_needs_add_aliases(&check->needs);
     }
     if (code != OK || check->needs.code != OK) {
@@ -317,6 +323,10 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
         if (strcmp(region, here) != 0 && group_require_trust(task, region) != OK) {
             object(check, take_error(task));
         }
+        if (checks->is_forecast && peer_regions_is_paused(task->service->regions, region)) {
+            OBJECT(check, "%s has paused replication to %s. In %s, run: redoubt region resume %s",
+                   here, region, here, region);
+        }
     }
     for (size_t i = 0; i < checks->config->n_witnesses; i++) {
         const char *obstacle = group_witness_obstacle(task, checks->config->witnesses[i]->region);
@@ -324,6 +334,10 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
         if (obstacle != NULL) {
             object(check, obstacle);
         }
+    }
+    if (other != NULL && checks->is_forecast &&
+        strcmp(other->config->account, checks->config->account) == 0) {
+        return;
     }
     if (other != NULL && other->is_leaving) {
         OBJECT(check, "%s is still leaving the group %s. Try again in a moment.", here,
@@ -338,8 +352,8 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
                other->config->name, here, other->config->account);
     } else if (other != NULL && other->id != checks->id) {
         OBJECT(check,
-               GROUP_OVERLAP_REASON
-               " %s of %s (account %s, prefix \"%s\"). Choose another name or prefix.",
+               "The group overlaps the group %s of %s (account %s, prefix \"%s\"). Choose another "
+               "name or prefix.",
                other->config->name, here, other->config->account, other->config->prefix);
     } else if (other == NULL && groups != NULL && groups->n_items >= LIMIT_GROUPS) {
         OBJECT(check, "%s is a member of %d groups, which is the limit. Delete one of them.", here,
@@ -357,6 +371,14 @@ static enum errc check_when_ready(struct task *task) {
         return task_pause(task, KEY_PAUSE_MS, check_when_ready);
     }
     check_region(check, check->groups);
+    const enum errc code = is_primary(task) ? group_scope_check_keys(task, checks) : OK;
+
+    if (code != OK && errc_http_status(code) >= 500) {
+        return code;
+    }
+    if (code != OK) {
+        object(check, take_error(task));
+    }
     return scan_secrets(task);
 }
 
@@ -375,7 +397,9 @@ static enum errc check_here(struct task *task, task_fn *then) {
                                            .level = op_int(task_status(task)->level)},
                                    .groups = groups,
                                    .then = then};
-    group_needs_init(&check->needs, task, groups_find_id(groups, checks->id));
+    group_needs_init(&check->needs, task,
+                     checks->is_forecast ? groups_find_keys(groups, checks->config->account)
+                                         : groups_find_id(groups, checks->id));
     code = task->arena->failed
                ? ERR_NO_MEMORY
                : admin_list_new(task, &check->out.obstacles, &group_obstacle_shape, OBSTACLES_MAX);
@@ -425,6 +449,9 @@ static enum errc check_group_member(struct task *task) {
     checks->config = op_unpack(task->arena, &redoubt__group_config__descriptor, in->document);
     checks->primary = in->region;
     checks->needs = needs_of(task, in->needs);
+    checks->add_keys = in->add_keys;
+    checks->writer = in->writer;
+    checks->is_forecast = in->forecast.value;
     if (!group_config_is_valid(checks->config) || !region_name_is_valid(in->region) ||
         checks->needs == NULL) {
         return err_set(task->err, ERR_MALFORMED,
@@ -512,6 +539,18 @@ static void collect_member(struct task *task, const char *region, const struct o
                 "raise-level` in it.",
                 region, LEVEL_OF_FORMER_KEYS, GROUP_ALIASES_MAX));
     }
+    if ((checks->config->fixed_home != NULL ||
+         (checks->config->owns_keys && group_has_alias_targets(checks->config))) &&
+        is_below(checks, region, out, LEVEL_OF_FIXED_REGIONS)) {
+        collect_failure(
+            task, region,
+            arena_printf(task->arena,
+                         "%s is below level %d, which every member needs if the group "
+                         "has fixed regions, or has been created at that level and owns "
+                         "KMS keys. Upgrade that region, and run `redoubt node "
+                         "raise-level` in it.",
+                         region, LEVEL_OF_FIXED_REGIONS));
+    }
     if (checks->lowest_level == 0 || out->level.value < checks->lowest_level) {
         checks->lowest_level = out->level.value > 0 ? out->level.value : LEVEL_OF_GROUPS;
     }
@@ -563,7 +602,10 @@ static void add_call(struct task *task, const char *region) {
     const struct in in = {.id = checks->id != 0 ? node_id_text(checks->id, id) : NULL,
                           .region = checks->primary,
                           .document = op_pack(task->arena, &checks->config->base),
-                          .needs = op_pack(task->arena, &checks->needs->base)};
+                          .needs = op_pack(task->arena, &checks->needs->base),
+                          .add_keys = admin_text_or_null(checks->add_keys),
+                          .writer = admin_text_or_null(checks->writer),
+                          .forecast = op_bool(checks->is_forecast)};
     const struct task_call spec = {
         .region = region, .op = &op_admin_check_group_member, .in = &in, .timeout_ms = CHECK_MS};
     /* In this case check_region reports every member that is not trusted. */

@@ -7,10 +7,7 @@
 
 #include "api/admin/groups/group_survey.h"
 
-/* `redoubt protect` recognizes the obstacle that begins with these words. */
-#define GROUP_OVERLAP_REASON "The group overlaps the group"
-
-#define GROUP_OBSTACLE(X)    OUT_MEMBER(X, STR, region) OUT_MEMBER(X, STR, reason)
+#define GROUP_OBSTACLE(X) OUT_MEMBER(X, STR, region) OUT_MEMBER(X, STR, reason)
 DECLARE_SHAPE_STRUCT(group_obstacle, GROUP_OBSTACLE)
 extern const struct shape group_obstacle_shape;
 
@@ -27,8 +24,11 @@ struct group_checks {
     const char *newcomer; /* the full member that is added; NULL if every member is checked */
     bool adopts;          /* the group gets keys or a wider prefix, so every member is checked */
     bool restores_keys;   /* the update has --former-keys, and runs in the primary */
+    /* The group stands for the result of `redoubt protect`, which replaces the account's groups. */
+    bool is_forecast;
+    const char *add_keys, *writer; /* the request's members of these names */
     char
-        *new_keys[LIMIT_GROUP_NEW_KEYS]; /* the ids of this region's KMS keys that join the group */
+        *new_keys[LIMIT_GROUP_NEW_KEYS]; /* the ids of the primary's KMS keys that join the group */
     size_t n_new_keys;
 
     int64_t lowest_level;        /* the lowest level among the checked members */
@@ -46,6 +46,11 @@ struct group_checks {
 };
 
 MUSTCHECK enum errc group_checks_run(struct task *task, task_fn *then);
+
+/* Returns true if a forecast assumes that all keys of the primary join the group. */
+static inline bool group_checks_all_keys(const struct group_checks *checks) {
+    return checks->is_forecast && strcmp(checks->add_keys, "*") == 0;
+}
 
 /* Returns the obstacle that a region is below the level of the group's options. The text lives as
  * long as the request. */

@@ -1,4 +1,5 @@
 /* Creates, updates and deletes failover groups (docs/failover-groups.md). */
+#include "api/access/writer.h"
 #include "api/admin/groups/group_checks.h"
 #include "api/admin/groups/group_mappings.h"
 #include "api/admin/groups/group_names.h"
@@ -38,7 +39,10 @@ enum {
     X(BOOL, trusts_restarts, "trusts_restarts", F_KEEPS_FALSE, 0, SHAPE_NO_MAX, NULL)
 #define CREATE_IN(X)                                                                               \
     IN_GROUP(X, F_REQ)                                                                             \
-    NEW_IN(X) SCOPE_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE) WITNESS_IN(X)
+    NEW_IN(X)                                                                                      \
+    SCOPE_IN(X)                                                                                    \
+    MAPPINGS_IN(X)                                                                                 \
+    GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE) WITNESS_IN(X) OP_PLAIN(X, BOOL, forecast, "forecast")
 #define UPDATE_IN(X)                                                                               \
     IN_GROUP(X, F_REQ)                                                                             \
     MEMBER_IN(X)                                                                                   \
@@ -148,10 +152,15 @@ static struct group_options_in options_of(const struct in *in) {
 /* Applies the request's mappings and options. The configuration must have its final members. */
 static enum errc complete_config(struct task *task, Redoubt__GroupConfig *config) {
     const struct in *in = task->in;
+    struct group_checks *checks = task->work;
     const struct group_options_in options = options_of(in);
     enum errc code = group_mappings_merge(task, config, in->keys, in->functions);
 
-    code = code == OK ? group_scope_set_keys(task, task->work, in->takes_keys, in->add_keys) : code;
+    checks->writer = in->writer;
+    checks->is_forecast = in->forecast.value;
+    code = code == OK ? group_scope_set_regions(task, checks, in->fixed_regions.value, in->gathers)
+                      : code;
+    code = code == OK ? group_scope_set_keys(task, checks, in->takes_keys, in->add_keys) : code;
     code = code == OK ? group_options_apply(&options, task->arena, config, task->err) : code;
     /* A group may keep its witness with --acks 1, which is the way out of a lost majority. */
     if (code == OK && !config->acks_majority &&
@@ -217,13 +226,14 @@ static bool widens(const struct in *in) {
 }
 
 /* `in` must be an update. A removed member may have been the only one besides the primary that has
- * some writes. */
+ * some writes. An adoption with fixed regions keeps pace with the members, so it can outlast a
+ * request. */
 static bool changes_majority(const struct in *in, const Redoubt__GroupConfig *config) {
     return strcmp(in->acks, "majority") == 0 ||
            (config->acks_majority &&
             (in->remove_region[0] != '\0' || in->remove_witness[0] != '\0' ||
              in->add_keys[0] != '\0' || in->takes_keys.present || in->former_keys.value ||
-             widens(in)));
+             (widens(in) && config->fixed_home == NULL)));
 }
 
 static enum errc reply_changed(struct task *task) {
@@ -303,7 +313,7 @@ static enum errc commit_config(struct task *task) {
 }
 
 static enum errc check_request(struct task *task) {
-    const struct in *in = task->in;
+    struct in *in = task->in;
 
     if (!group_name_is_valid(in->group) &&
         (in->add_region == NULL || strcmp(in->group, IDENTITY_GROUP) != 0)) {
@@ -322,7 +332,15 @@ static enum errc check_request(struct task *task) {
             : group_authorize(task, in->group, in->add_region != NULL ? in->add_region : "");
 
     if (code == OK && in->add_keys != NULL) {
-        code = group_scope_authorize(task, in->add_keys, in->group, in->account, in->regions);
+        code = group_scope_authorize(task, in->add_keys, in->group, in->account, in->regions,
+                                     in->gathers.value);
+    }
+    if (code == OK && task->via == VIA_SIGNATURE && in->add_keys != NULL &&
+        in->add_keys[0] != '\0') {
+        const Redoubt__Writer *writer = writer_of(task->context);
+
+        in->writer = writer != NULL ? op_pack(task->arena, &writer->base) : NULL;
+        code = in->writer != NULL ? OK : ERR_NO_MEMORY;
     }
     return code == OK && in->how != NULL ? admin_check_how(task, in->how, "dry-run") : code;
 }
@@ -391,6 +409,9 @@ static enum errc check_create(struct task *task) {
     if (in->account == NULL) {
         return ERR_NO_MEMORY;
     }
+    if (in->forecast.value && !admin_how_has(in->how, "dry-run")) {
+        return err_set(task->err, ERR_INVALID_PARAMETER, "A forecast must be a dry run.");
+    }
     if (!account_is_valid(in->account)) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "A failover group belongs to one account. Name its twelve digits.");
@@ -403,7 +424,7 @@ static enum errc check_create(struct task *task) {
 const struct op op_admin_create_failover_group = {
     ADMIN_OP(WRITE, "CreateFailoverGroup", "POST /v1/groups/create", FOR_ADMINISTRATORS),
     .summary = "Create a failover group whose primary is the first of `regions`. If `how` is "
-               "dry-run, only list the obstacles",
+               "dry-run, only list the obstacles. With `forecast`, ignore the account's groups",
     .in = &create_shape,
     .out = &changed_shape,
     .equals_root = true,
@@ -644,8 +665,9 @@ static enum errc check_update(struct task *task) {
     const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0') +
                         (in->add_witness[0] != '\0') + (in->remove_witness[0] != '\0');
     const int names = (in->keep_name[0] != '\0') + (in->drop_name[0] != '\0');
-    const bool changes_scope =
-        widens(in) || in->former_keys.value || in->takes_keys.present || in->add_keys[0] != '\0';
+    const bool changes_scope = widens(in) || in->former_keys.value || in->takes_keys.present ||
+                               in->add_keys[0] != '\0' || in->fixed_regions.value ||
+                               in->gathers.present;
 
     if (changes_scope && (members > 0 || strcmp(in->group, IDENTITY_GROUP) == 0 ||
                           (in->prefix[0] != '\0' && in->whole_account.value))) {

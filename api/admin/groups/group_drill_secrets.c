@@ -117,7 +117,7 @@ static void check_key(struct drill_scan *scan, const Redoubt__Secret *secret) {
     if (!add_name(scan, KEYS, name != NULL ? name : VAULT_DEFAULT_ALIAS, secret->name)) {
         return;
     }
-    enum errc code = vault_resolve_any_key(task->view, place.account, name, &key, &err);
+    enum errc code = vault_resolve_key_of(task->view, place.account, secret, &key, &err);
 
     scan->needs[KEYS].n_tried++;
     if (code == OK) {

@@ -1,5 +1,6 @@
 /* The drill's checks of a member's replication, recovery, service, level and identities. */
 #include "api/admin/groups/group_drill.h"
+#include "api/status/failover_callers.h"
 #include "base/metrics.h"
 #include "replication/directory_page.h"
 #include "storage/groups/group_quorum.h"
@@ -161,6 +162,20 @@ static void check_lag(struct task *task, const Redoubt__Group *group, const Redo
     }
 }
 
+static enum errc check_access(struct task *task, const Redoubt__Group *group) {
+    struct failover_callers affected;
+    const enum errc code =
+        failover_callers_find(task->view, task->service->region, group->config, &affected);
+
+    if (code == OK && affected.n > 0) {
+        DRILL_ADD(task, "access", DRILL_FAILED,
+                  "A failover would change what some callers may do, because their policies name "
+                  "regions: %s (%" PRIu64 " in all). `redoubt status` says how to prevent that.",
+                  affected.names, affected.n);
+    }
+    return code;
+}
+
 static enum errc poll_state(struct task *task) {
     const struct drill *drill = task->work;
     const struct member_state *primary = drill->lag->primary;
@@ -197,6 +212,7 @@ static enum errc poll_state(struct task *task) {
     check_service(task);
     check_level(task);
     code = check_identities(task);
+    code = code == OK && !leads ? check_access(task, group) : code;
     return code == OK ? drill->lag->then(task) : code;
 }
 

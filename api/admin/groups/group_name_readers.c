@@ -2,10 +2,9 @@
  * member ends their access, unless the group keeps its name. */
 #include "api/access/access_policies.h"
 #include "api/access/access_target.h"
-#include "api/access/assumed_origin.h"
+#include "api/access/principal_scan.h"
 #include "api/access/simulation.h"
 #include "api/admin/groups/group_survey.h"
-#include "api/iam/iam_directory.h"
 #include "api/secretsmanager/list_page.h"
 #include "base/metrics.h"
 #include "model/secret_id.h"
@@ -28,8 +27,6 @@ OP_PART(READER)
     OUT_LIST(X, readers, part_shape) OUT_MEMBER(X, STRS, policies) OUT_MEMBER(X, BOOL, is_partial)
 OP_OUT(OUT)
 
-static const enum directory_kind kinds[] = {DIRECTORY_ROLE, DIRECTORY_USER};
-
 struct search {
     struct task *task;
     const Redoubt__GroupConfig *config;
@@ -38,9 +35,9 @@ struct search {
     uint64_t turn_until_us, until_ms;
     bool is_paused;
     enum errc code;
-    /* The next turn goes on with these kinds, principals and secrets. */
-    size_t kind;
+    /* The next turn goes on with these principals and secrets. */
     struct directory_name after;
+    struct directory_name done; /* the last principal whose secrets have all been visited */
     char secret[LIMIT_NAME + 1];
     struct simulation *simulation; /* the principal whose secrets are being visited */
 };
@@ -149,58 +146,26 @@ static bool visit_readable(void *arg, const Redoubt__Secret *secret) {
     return goes_on(search);
 }
 
-static enum errc check_principal(struct search *search, struct op_context *context,
-                                 const char *arn) {
-    struct simulation simulation = {.context = context};
-    const Redoubt__DirectoryEntry *entry = NULL;
-    struct caller caller;
-    bool depends = false;
-    enum errc code = simulation_caller(context, arn, &caller, &entry);
-
-    if (code != OK) {
-        return code;
-    }
-    context->caller = &caller;
-    simulation.role_arn = caller.issuer_arn;
-    code = simulation_add_entry(&simulation, entry);
-    for (size_t i = 0; code == OK && i < simulation.n; i++) {
-        depends = depends || may_depend_on_region(simulation.policies[i].policy);
-    }
-    search->simulation = &simulation;
-    code = code == OK && depends ? visit_secrets(search, visit_readable) : code;
-    search->simulation = NULL;
-    context->caller = NULL;
-    return code;
-}
-
-static bool visit_principal(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
+static enum errc visit_principal(void *arg, struct simulation *simulation, const char *arn,
+                                 bool *ret_stops) {
     struct search *search = arg;
     struct shape_list *readers = &((struct out *)search->task->out)->readers;
-    const bool is_role = entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ROLE;
     const size_t n_before = readers->n;
-    struct op_context context = *search->task->context;
-    struct arena scratch;
+    bool depends = false;
 
-    arena_init(&scratch, LIMIT_ADMIN_ARENA);
-    context.op = NULL;
-    context.arena = &scratch;
-    context.policies = search->policies;
-    context.account = search->config->account;
-    context.origin = &origin_at_best;
-    const char *arn = iam_arn(&context, context.account, is_role ? "role" : "user",
-                              is_role ? entry->role->path : entry->user->path,
-                              is_role ? entry->role->name : entry->user->name);
+    for (size_t i = 0; i < simulation->n; i++) {
+        depends = depends || may_depend_on_region(simulation->policies[i].policy);
+    }
+    search->done = search->after;
+    search->simulation = simulation;
+    const enum errc code = depends ? visit_secrets(search, visit_readable) : OK;
 
-    search->code = arn != NULL ? check_principal(search, &context, arn) : ERR_NO_MEMORY;
+    search->simulation = NULL;
     if (readers->n > n_before) {
         ((struct part *)readers->items)[n_before].arn = arena_strdup(search->task->arena, arn);
     }
-    arena_fini(&scratch);
-    if (search->is_paused) {
-        return false;
-    }
-    (void)snprintf(search->after.text, sizeof(search->after.text), "%s", name);
-    return readers->n < LISTED_MAX && goes_on(search);
+    *ret_stops = search->is_paused || readers->n == LISTED_MAX || !goes_on(search);
+    return code;
 }
 
 /* Returns false, and marks the answer as partial, if the search has to end. */
@@ -224,26 +189,23 @@ static enum errc pause_turn(struct search *search, task_fn *then) {
 
 static enum errc search_principals(struct task *task) {
     struct search *search = task->work;
-    const struct out *out = task->out;
+    struct op_context context = *task->context;
 
-    for (; search->kind < ARRAY_LEN(kinds) && begin_turn(search); search->kind++) {
-        const struct directory_name after = search->after;
-        struct directory_name prefix;
-        const enum errc code =
-            directory_prefix(&prefix, kinds[search->kind], search->config->account)
-                ? view_each_directory_entry(task->view, prefix.text, after.text, visit_principal,
-                                            search)
-                : ERR_INTERNAL_SERVICE;
-
-        if (code != OK || search->code != OK) {
-            return code != OK ? code : search->code;
-        }
-        if (search->is_paused || out->readers.n == LISTED_MAX) {
-            return pause_turn(search, search_principals);
-        }
-        search->after.text[0] = '\0';
+    if (!begin_turn(search)) {
+        return op_done(task->context);
     }
-    return op_done(task->context);
+    context.policies = search->policies;
+    context.account = search->config->account;
+    const enum errc code =
+        principal_scan(&context, context.account, &search->after, visit_principal, search);
+
+    if (code != OK || search->after.text[0] == '\0') {
+        return code != OK ? code : op_done(task->context);
+    }
+    if (search->secret[0] != '\0') {
+        search->after = search->done;
+    }
+    return pause_turn(search, search_principals);
 }
 
 /* --- the secrets' own policies, which can admit other accounts --- */

@@ -133,7 +133,10 @@ static bool is_new_key(const struct group_checks *checks, const char *key_id) {
 static bool is_group_key(struct group_needs *needs, const char *key_id) {
     const struct group_checks *checks = needs->task->work;
     AUTO(key_release) Redoubt__Key *key = NULL;
-    const enum errc code = view_owned_key(needs->task->view, needs->present, key_id, &key);
+    const enum errc code =
+        group_checks_all_keys(checks) && key_id != NULL
+            ? view_key(needs->task->view, checks->config->account, key_id, &key)
+            : view_owned_key(needs->task->view, needs->present, key_id, NULL, &key);
 
     needs->code = needs->code == OK ? code : needs->code;
     return key != NULL || is_new_key(checks, key_id);

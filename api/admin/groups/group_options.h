@@ -20,7 +20,9 @@ DECLARE_SHAPE_STRUCT(group_options_in, GROUP_OPTIONS_IN)
     OUT_MEMBER(X, STR, acks)                                                                       \
     OUT_MEMBER(X, BOOL, automatic)                                                                 \
     OUT_MEMBER(X, STRS, preferred)                                                                 \
-    OUT_MEMBER(X, STR, reads) OUT_MEMBER(X, BOOL, takes_keys) OUT_MEMBER(X, BOOL, owns_keys)
+    OUT_MEMBER(X, STR, reads)                                                                      \
+    OUT_MEMBER(X, BOOL, takes_keys)                                                                \
+    OUT_MEMBER(X, BOOL, owns_keys) OUT_MEMBER(X, BOOL, fixed_regions) OUT_MEMBER(X, BOOL, gathers)
 /* Initializes the members of GROUP_OPTIONS_OUT in a reply. The reply borrows from `config`. */
 #define GROUP_OPTIONS_OF(config)                                                                   \
     .acks = (config)->acks_majority ? "majority" : "1",                                            \
@@ -29,7 +31,8 @@ DECLARE_SHAPE_STRUCT(group_options_in, GROUP_OPTIONS_IN)
                   .items = (const char **)(uintptr_t)(config)->preferred,                          \
                   .n = (config)->n_preferred},                                                     \
     .reads = (config)->reads_linearizable ? "linearizable" : "local",                              \
-    .takes_keys = op_bool((config)->takes_keys), .owns_keys = op_bool((config)->owns_keys)
+    .takes_keys = op_bool((config)->takes_keys), .owns_keys = op_bool((config)->owns_keys),        \
+    .fixed_regions = op_bool((config)->fixed_home != NULL), .gathers = op_bool((config)->gathers)
 
 /* Returns true if the request sets --acks, --automatic, --prefer or --reads. */
 bool group_options_are_given(const struct group_options_in *in);

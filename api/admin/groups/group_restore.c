@@ -85,7 +85,8 @@ static enum errc propose_import(struct task *task, Redoubt__SecretImport *import
 static bool is_group_key(const struct task *task, const Redoubt__Group *group, const char *name) {
     AUTO(key_release) Redoubt__Key *key = NULL;
 
-    return view_owned_key(task->view, group, name, &key) == OK && key != NULL;
+    return view_common_key(task->view, group, name, task->service->region, &key) == OK &&
+           key != NULL;
 }
 
 static bool is_in_every_member(const struct task *task, const Redoubt__Group *group,

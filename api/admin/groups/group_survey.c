@@ -1,6 +1,7 @@
 #include "api/admin/groups/group_survey.h"
 
 #include "api/admin/groups/group_witnesses.h"
+#include "model/secret_id.h"
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/groups/group_valid.h"
 #include "storage/groups/group_quorum.h"
@@ -46,6 +47,12 @@ enum errc group_check_region(struct task *task) {
         group_is_for_peer(task) ? group_require_trust(task, region_of(task)) : OK;
 
     return code == OK ? group_authorize(task, NULL, region_of(task)) : code;
+}
+
+enum errc group_check_account(struct task *task) {
+    return account_is_valid(*shape_member(task->context->op->in, task->in, "account"))
+               ? group_check_region(task)
+               : err_set(task->err, ERR_INVALID_PARAMETER, "\"account\" must be twelve digits.");
 }
 
 enum errc group_relay_read(struct task *task) {

@@ -83,6 +83,8 @@ MUSTCHECK enum errc group_order_send(struct task *task, const char *region,
 bool group_is_for_peer(const struct task *task);
 /* The `check` of an operation that is passed on to the peer in the request's `region`. */
 task_fn group_check_region;
+/* Works like group_check_region, and also checks the form of the request's `account`. */
+task_fn group_check_account;
 /* Passes a read on to that peer, and answers with its response. */
 task_fn group_relay_read;
 /* Sends a change to a trusted peer, and never repeats it. `then` must call group_call_outcome. */

@@ -3,22 +3,25 @@
 #include "api/status/at_risk.h"
 #include "model/secret_id.h"
 #include "state/commands/secret_ops.h"
-#include "storage/former_keys.h"
 #include "storage/groups/group_keys.h"
-#include "storage/kms_regions.h"
+#include "storage/groups/owned_keys.h"
 
 enum { PAGE = 1000 }; /* keys or secrets that one request examines */
 
-#define IN(X) IN_ACCOUNT(X) IN_REGION(X, F_NONE) IN_AFTER(X)
+#define IN(X) IN_ACCOUNT(X) IN_REGION(X, F_NONE) IN_AFTER(X) OP_PLAIN(X, BOOL, all, "all")
 OP_IN(IN)
 
-/* `key` is the id or the alias by which the secret names its key. `former_keys` has the ids of the
- * account's other single-Region keys under which the secret has versions. */
-#define SECRET(X) OUT_MEMBER(X, STR, name) OUT_MEMBER(X, STR, key) OUT_MEMBER(X, STRS, former_keys)
+/* `key` is the id or the alias by which the secret names its key. With `all`, the list also has the
+ * secrets of the groups whose primary is the region, each with its `group`, and the replicas, each
+ * with its `primary`. That is "account" for a copy of another account's secret. */
+#define SECRET(X)                                                                                  \
+    OUT_MEMBER(X, STR, name)                                                                       \
+    OUT_MEMBER(X, STR, key) OUT_MEMBER(X, STR, group) OUT_MEMBER(X, STR, primary)
 DECLARE_SHAPE_STRUCT(part, SECRET)
 OP_SHAPE(secret, struct part, OP_FIELD_PART, SECRET)
 
-#define KEYS_OUT(X)    OUT_MEMBER(X, STRS, keys) OUT_MEMBER(X, STR, next)
+/* `grants` has each key's number of grants, as text. */
+#define KEYS_OUT(X)    OUT_MEMBER(X, STRS, keys) OUT_MEMBER(X, STRS, grants) OUT_MEMBER(X, STR, next)
 #define SECRETS_OUT(X) OUT_LIST(X, secrets, secret_shape) OUT_MEMBER(X, STR, next)
 #define OUT(X)         KEYS_OUT(X) OUT_LIST(X, secrets, secret_shape)
 DECLARE_SHAPE_STRUCT(out, OUT)
@@ -29,14 +32,7 @@ struct listing {
     struct task *task;
     Redoubt__Groups *groups;
     size_t n_seen;
-    enum errc code;
 };
-
-static enum errc check_request(struct task *task) {
-    return account_is_valid(((const struct in *)task->in)->account)
-               ? group_check_region(task)
-               : err_set(task->err, ERR_INVALID_PARAMETER, "\"account\" must be twelve digits.");
-}
 
 static bool goes_on(struct listing *listing, const char *name) {
     struct out *out = listing->task->out;
@@ -45,14 +41,18 @@ static bool goes_on(struct listing *listing, const char *name) {
     return name != NULL && out->next == NULL;
 }
 
-/* A multi-Region key cannot join a group. */
+/* `all` adds the multi-Region keys, and the keys that are scheduled for deletion. */
 static bool list_key(void *arg, const char *account, const Redoubt__Key *key) {
     struct listing *listing = arg;
     struct out *out = listing->task->out;
     const char *id = arena_strdup(listing->task->arena, key->id);
 
-    if (key_is_at_risk(listing->groups, key) && key->multi_region == NULL) {
+    if (((const struct in *)listing->task->in)->all.value
+            ? key->is_customers && group_lacks_key(groups_find_owner(listing->groups, key), key,
+                                                   listing->task->service->region)
+            : key_is_at_risk(listing->groups, account, key) && key->multi_region == NULL) {
         out->keys.items[out->keys.n++] = id;
+        out->grants.items[out->grants.n++] = arena_printf(listing->task->arena, "%u", key->grants);
     }
     return goes_on(listing, id);
 }
@@ -69,7 +69,9 @@ static enum errc list_keys(struct task *task) {
 
     out->keys = (struct str_list){.present = true,
                                   .items = arena_alloc(task->arena, PAGE * sizeof(const char *))};
-    if (code == OK && out->keys.items != NULL) {
+    out->grants = (struct str_list){.present = true,
+                                    .items = arena_alloc(task->arena, PAGE * sizeof(const char *))};
+    if (code == OK && !task->arena->failed) {
         code = view_each_key(task->view, in->account, in->after, list_key, &listing);
     }
     return code == OK ? op_done(task->context) : code;
@@ -82,65 +84,32 @@ const struct op op_admin_list_regional_keys = {
                "has, and that could join a failover group",
     .in = &in_shape,
     .out = &keys_shape,
-    .admin.check = check_request,
+    .admin.check = group_check_account,
     .admin.run = list_keys,
 };
-
-static enum errc add_former_key(struct task *task, const char *key_id, struct str_list *list) {
-    bool exists = false;
-
-    for (size_t i = 0; i < list->n; i++) {
-        if (strcmp(list->items[i], key_id) == 0) {
-            return OK;
-        }
-    }
-    const enum errc code =
-        view_has_key(task->view, ((const struct in *)task->in)->account, key_id, &exists);
-
-    if (exists && !list->present) {
-        list->items = arena_alloc(task->arena, LIMIT_GROUP_MAPPINGS * sizeof(const char *));
-        list->present = list->items != NULL;
-    }
-    if (exists && list->present && list->n < LIMIT_GROUP_MAPPINGS) {
-        list->items[list->n++] = arena_strdup(task->arena, key_id);
-    }
-    return code == OK ? op_done(task->context) : code;
-}
-
-static enum errc list_former_keys(struct task *task, const Redoubt__Secret *secret,
-                                  struct str_list *ret) {
-    AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
-    enum errc code =
-        view_secret_keys(task->view, ((const struct in *)task->in)->account, secret, &keys);
-
-    for (size_t i = 0; code == OK && i < secret->n_versions; i++) {
-        const char *key = kms_key_or_default(version_former_key(&keys, secret->versions[i]));
-
-        if (key != NULL && strchr(key, ':') == NULL && !kms_id_is_multi_region(key)) {
-            code = add_former_key(task, key, ret);
-        }
-    }
-    return code;
-}
 
 static bool list_secret(void *arg, const Redoubt__Secret *secret) {
     struct listing *listing = arg;
     struct task *task = listing->task;
+    const struct in *in = task->in;
     struct shape_list *list = &((struct out *)task->out)->secrets;
     const char *name = arena_strdup(task->arena, secret->name);
     const char *key = kms_key_or_default(secret->kms_key_id);
+    const Redoubt__Group *group = groups_find_secret(listing->groups, in->account, secret->name);
+    const bool is_grouped = secret->group != NULL && group != NULL;
+    const char *primary = secret->account_origin != NULL ? "account"
+                          : secret->replica_of != NULL   ? secret->replica_of->region
+                                                         : NULL;
 
-    if (secret->replica_of == NULL && secret->account_origin == NULL &&
-        groups_find_secret(listing->groups, ((const struct in *)task->in)->account, secret->name) ==
-            NULL) {
-        struct part *row = &((struct part *)list->items)[list->n++];
-
-        *row = (struct part){.name = name,
-                             .key = key != NULL ? arena_strdup(task->arena, group_key_short(key))
-                                                : NULL};
-        listing->code = list_former_keys(task, secret, &row->former_keys);
+    if (in->all.value ? !is_grouped || strcmp(group->epoch->region, task->service->region) == 0
+                      : primary == NULL && group == NULL) {
+        ((struct part *)list->items)[list->n++] = (struct part){
+            .name = name,
+            .key = key != NULL ? arena_strdup(task->arena, group_key_short(key)) : NULL,
+            .group = is_grouped ? group->config->name : NULL,
+            .primary = primary != NULL ? arena_strdup(task->arena, primary) : NULL};
     }
-    return listing->code == OK && goes_on(listing, name);
+    return goes_on(listing, name);
 }
 
 static enum errc list_secrets(struct task *task) {
@@ -159,7 +128,6 @@ static enum errc list_secrets(struct task *task) {
                ? view_each_prefixed(task->view, in->account, "", in->after != NULL ? in->after : "",
                                     list_secret, &listing)
                : code;
-    code = code == OK ? listing.code : code;
     return code == OK ? op_done(task->context) : code;
 }
 
@@ -171,6 +139,6 @@ const struct op op_admin_list_regional_secrets = {
     .in = &in_shape,
     .out = &secrets_shape,
     .effects = EFFECTS(ON_ANY("ListSecrets", NULL)),
-    .admin.check = check_request,
+    .admin.check = group_check_account,
     .admin.run = list_secrets,
 };

@@ -24,6 +24,8 @@ identityHome: ""
 
 # true: after each installation and upgrade, `redoubt protect` puts all secrets and keys of credentials.account into one failover group.
 protect: false
+# If `protect` lists callers who would gain access, this quoted code from its output accepts them.
+grantAccess: ""
 # The content of a file for `redoubt apply` (docs/apply.md), which is applied after each installation and upgrade.
 apply: {}
 # These two commands and `helm test` call the first region.

@@ -2,10 +2,12 @@
 
 #include "state/commands/groups/group_changes.h"
 #include "state/commands/groups/group_copies.h"
+#include "state/commands/groups/group_guards.h"
 #include "state/commands/groups/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/overwritten.h"
+#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_functions.h"
 #include "storage/groups/group_keys.h"
@@ -16,14 +18,17 @@
 
 /* Records the links of an ordinary secret as requested replicas, so that ReplicationStatus goes on
  * listing the same regions. */
-static void note_links(const struct apply_context *context, Redoubt__Secret *secret,
-                       const struct view_links *links) {
+static void note_links(struct txn *txn, const struct apply_context *context,
+                       Redoubt__Secret *secret, const struct view_links *links) {
+    group_note_home(context, secret, context->region);
     for (size_t i = 0; i < links->n; i++) {
         (void)grouped_replica_put(secret, context->region);
         Redoubt__GroupReplica *replica = grouped_replica_put(secret, links->items[i]->region);
         text_set(&replica->kms_key_id, links->items[i]->kms_key_id);
         text_set(&replica->via, context->region);
         FIELD_SET(replica, epoch_ms, context->group->epoch->began_ms);
+        group_note_home(context, secret, replica->region);
+        group_guard_replica(txn, context, secret, links->items[i]);
     }
 }
 
@@ -67,7 +72,8 @@ static bool review_replicas(struct txn *txn, const struct apply_context *context
         Redoubt__GroupReplica *replica = secret->group->replicas[i];
         if (replica->via != NULL && group_serves_region(context, replica->region)) {
             text_set(&replica->via, NULL);
-            change->replicated_to[change->n_replicated_to++] = replica->region;
+            change->replicated_to[change->n_replicated_to] = replica->region;
+            change->n_replicated_to += replica->guard == NULL ? 1 : 0; /* or it needs new values */
             is_changed = true;
         } else if (!is_claimed(context->group, replica)) {
             claim_replica(txn, context, secret, replica);
@@ -115,13 +121,14 @@ void group_adopt_secret(struct txn *txn, const struct apply_context *context,
     change.replicated_to = replicated_to;
     if (is_new) {
         group_note_adopted_keys(txn, &in_group, secret);
-        note_links(&in_group, secret, &links);
+        note_links(txn, &in_group, secret, &links);
     }
     bool is_changed = review_links(txn, &in_group, secret, &links);
 
     view_links_free(&links);
     is_changed = review_replicas(txn, &in_group, secret, &change) || is_changed;
     is_changed = group_review_key(txn, &in_group, secret) || is_changed;
+    is_changed = group_guard_named_keys(txn, &in_group, secret) || is_changed;
     is_changed = group_review_copies(txn, &in_group, secret, is_new) || is_changed;
     if (is_changed || is_new) {
         group_log_append(txn, group->id, &change, secret);
@@ -132,8 +139,12 @@ void group_adopt_secret(struct txn *txn, const struct apply_context *context,
 /* Returns the key that the primary's link to a former member asks for. Both regions compute it. */
 static const char *link_key(const struct apply_context *context, const Redoubt__Group *group,
                             const Redoubt__Secret *secret, const char *region) {
+    const Redoubt__RegionKey *guard = grouped_guard(secret->group, region);
     const char *key = NULL;
 
+    if (guard != NULL) {
+        return kms_key_or_default(guard->name);
+    }
     if (!group_key_in(group->config, secret->group, region, &key) || key == NULL) {
         return NULL;
     }
@@ -184,7 +195,8 @@ static void become_replica(const struct apply_context *context, const Redoubt__G
     FIELD_SET(origin, generation, 0);
     FIELD_SET(origin, revision, 0);
     secret->replica_of = origin;
-    if (secret->kms_key_id != NULL && !texts_are_equal(secret->kms_key_id, key)) {
+    if (secret->kms_key_id != NULL && !texts_are_equal(secret->kms_key_id, key) &&
+        grouped_guard(secret->group, context->region) == NULL) {
         FIELD_SET(secret, own_kms_key, true);
         text_set(&secret->link_kms_key_id, key);
     }

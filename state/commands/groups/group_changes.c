@@ -1,5 +1,6 @@
 #include "state/commands/groups/group_changes.h"
 
+#include "state/commands/groups/group_guards.h"
 #include "state/commands/groups/group_work.h"
 #include "state/commands/state.h"
 #include "state/commands/tombstones.h"
@@ -77,6 +78,9 @@ void secret_store(struct txn *txn, const struct apply_context *context, const ch
         const bool is_new = !grouped_of(secret)->has_stamp;
 
         group_log_append(txn, context->group->id, &change, secret);
+        if (is_new && secret->group->n_homes == 0) {
+            group_note_home(context, secret, context->signed_region);
+        }
         if (context->level >= LEVEL_OF_SHARED_TOKENS && is_new) {
             FIELD_SET(secret->group, first_stamp, secret->group->stamp);
         }

@@ -63,6 +63,10 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
         if (has_new_history) {
             identities_weigh_history(work, report);
         }
+        /* No member has secrets of its own when the gathering ends, unless it was restored. */
+        if (group->config->gathers && !config->gathers && !group->is_confirmed && group->has_copy) {
+            group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_SURVEY);
+        }
         group_config_set(work, config);
         if (has_new_history) {
             group_adopt_history(work, report->history, report->n_history);

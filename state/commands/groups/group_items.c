@@ -52,6 +52,11 @@ static bool brings_suspect(const struct arrival *arrival) {
 static bool is_foreign(const struct arrival *arrival) {
     const Redoubt__Secret *local = arrival->local;
 
+    /* A region that was restored to before it brought the secret has an older state of it. */
+    if (local != NULL && arrival->work->group->config->gathers && local->account_origin == NULL &&
+        local->replica_of == NULL && texts_are_equal(local->suffix, arrival->item->suffix)) {
+        return false;
+    }
     return local != NULL && local->group == NULL &&
            (local->replica_of == NULL ||
             group_find_member(arrival->work->group->config, local->replica_of->region) == NULL);

@@ -1,11 +1,14 @@
 #include "state/commands/groups/group_key_items.h"
 
+#include "state/commands/aliases.h"
 #include "state/commands/grants.h"
 #include "state/commands/groups/group_changes.h"
+#include "state/commands/groups/group_related_keys.h"
 #include "state/commands/key_parts.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/groups/owned_keys.h"
+#include "storage/related_keys.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -83,7 +86,9 @@ static void replace_key(struct group_work *work, const Redoubt__Key *theirs,
     FIELD_SET(key, grants, local != NULL ? local->grants : 0);
     /* This region had the key as a regional one, because it has left the group or was restored. The
      * group may have withdrawn the grants and aliases of that time. */
-    if (local != NULL && !group_owns_key(work->group, local) && group_owns_key(work->group, key)) {
+    if (local != NULL && !related_key_keep(key, local, work->context->region) &&
+        group_lacks_key(work->group, local, work->context->region) &&
+        group_owns_key(work->group, key)) {
         drop_parts(work, key, true);
     }
     store(work, key);
@@ -92,7 +97,8 @@ static void replace_key(struct group_work *work, const Redoubt__Key *theirs,
 static bool key_fits(const struct group_work *work, const Redoubt__Key *theirs,
                      const Redoubt__Key *local) {
     return key_is_from_group(theirs, work->group->id) &&
-           (local == NULL || (local->is_customers && local->multi_region == NULL));
+           (local == NULL || (local->is_customers &&
+                              (local->multi_region != NULL) == (theirs->multi_region != NULL)));
 }
 
 /* A key without a record but with a row has been deleted, and must not come back. */
@@ -124,7 +130,28 @@ bool group_keys_attach(struct group_work *work, const Redoubt__InboundItem *item
     return true;
 }
 
+/* Deletes the grants of the other regions' related keys. */
+static void drop_related_grants(const struct group_work *work, Redoubt__Key *key) {
+    const char *account = account_of(work);
+    AUTO(key_parts_fini) struct key_parts parts = key_parts_read_grants(work->txn, account, key);
+
+    do {
+        for (size_t i = 0; i < parts.n_grants; i++) {
+            const char *region = parts.grants[i]->region;
+
+            if (region != NULL && strcmp(region, work->context->region) != 0) {
+                txn_delete_grant(work->txn, account, key->id, parts.grants[i]);
+                key->grants--;
+            }
+        }
+    } while (key_parts_next(work->txn, account, key, &parts));
+}
+
 static void release_key(const struct group_work *work, Redoubt__Key *key) {
+    if (key->region != NULL) {
+        drop_related_grants(work, key);
+        related_key_release(key, work->context->region);
+    }
     FIELD_SET(key->group, is_released, true);
     store(work, key);
 }
@@ -134,8 +161,14 @@ static void release_key(const struct group_work *work, Redoubt__Key *key) {
  * disabled, unless the group has merely lost its creation. */
 static void remove_key(struct group_work *work, const Redoubt__InboundItem *item,
                        Redoubt__Key *local, bool is_suspect) {
-    const bool is_logged = item->generation != 0;
+    const char *here = work->context->region;
+    /* The group cannot have deleted a related key that it has never had. */
+    const bool is_logged = item->generation != 0 &&
+                           !(local->region != NULL && group_lacks_key(work->group, local, here));
 
+    if (local->region != NULL) {
+        (void)key_select(local, key_region_for_secrets(local, here));
+    }
     if (is_logged && (local->has_deletion_ms || !(is_suspect || item->force))) {
         drop_parts(work, local, false);
         txn_delete_key(work->txn, account_of(work), local->id);
@@ -151,7 +184,8 @@ static bool apply_key(struct group_work *work, const Redoubt__InboundItem *item,
     const Redoubt__Key *theirs = item->n_keys == 1 ? item->keys[0] : NULL;
 
     if (item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE) {
-        if (local != NULL && local->is_customers && local->multi_region == NULL) {
+        if (local != NULL && local->is_customers &&
+            (local->multi_region == NULL || key_is_from_group(local, work->group->id))) {
             remove_key(work, item, local, is_suspect);
         }
         return true;
@@ -185,28 +219,60 @@ static bool is_shared_key(const struct group_work *work, const char *key_id) {
     return key_is_from_group(key, work->group->id);
 }
 
-/* The group's alias replaces a regional one of the same name, but its deletion leaves such an alias
- * alone. An alias whose key has been deleted is not stored. */
+/* Returns this region's target of the alias if that is a regional key, and otherwise NULL. */
+static const struct alias_target *regional_target(const struct group_work *work,
+                                                  const struct alias_targets *targets) {
+    const char *here = work->context->region;
+    const struct alias_target *target = alias_targets_resolve(targets, here);
+    AUTO(key_release)
+    Redoubt__Key *key =
+        target != NULL ? state_key(work->txn, account_of(work), target->key_id) : NULL;
+
+    return target != NULL && (!key_is_from_group(key, work->group->id) ||
+                              (key->region != NULL && group_lacks_key(work->group, key, here)))
+               ? target
+               : NULL;
+}
+
+/* A regional alias of the same name stays as this region's target. It gives way if the group has a
+ * target for this region, or if the group's aliases have only one target. A target whose key has
+ * been deleted is not stored. */
 static bool apply_alias(const struct group_work *work, const Redoubt__InboundItem *item,
                         const char *alias) {
-    AUTO(text_release) char *present = state_alias(work->txn, account_of(work), alias);
-    const bool is_put = item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT;
+    const char *here = work->context->region, *text = item->alias_target;
+    struct alias_targets present, theirs = {.n = 0};
+    size_t n_keys = 0;
 
-    if (is_put && !kms_name_is_valid(item->alias_target)) {
+    if (item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT &&
+        (text == NULL || text[0] == '\0' || !alias_targets_read(text, strlen(text), &theirs))) {
         return false;
     }
-    if (is_put && is_shared_key(work, item->alias_target)) {
-        txn_put_alias(work->txn, account_of(work), alias, item->alias_target);
-    } else if (is_shared_key(work, present)) {
-        txn_delete_alias(work->txn, account_of(work), alias);
+    for (size_t i = 0; i < theirs.n; i++) {
+        char *key_id = theirs.items[i].key_id;
+
+        key_id[0] = is_shared_key(work, key_id) ? key_id[0] : '\0';
+        n_keys += key_id[0] != '\0' ? 1 : 0;
     }
+    state_alias_targets(work->txn, account_of(work), alias, &present);
+    const struct alias_target *own = regional_target(work, &present);
+    const struct alias_target *given = alias_targets_find(&theirs, here);
+
+    theirs.n = n_keys > 0 ? theirs.n : 0;
+    if (own != NULL && theirs.n == 0) {
+        (void)alias_targets_put(&theirs, "", own->key_id);
+    } else if (own != NULL && (given == NULL || given->key_id[0] == '\0') &&
+               work->context->level >= LEVEL_OF_ALIAS_TARGETS &&
+               group_has_alias_targets(work->group->config)) {
+        (void)alias_targets_put(&theirs, here, own->key_id);
+    }
+    alias_store(work->txn, account_of(work), alias, &theirs);
     return true;
 }
 
 struct sweep {
     const struct group_work *work;
-    char **aliases;
-    size_t n_aliases;
+    char **pairs; /* each alias is followed by the id of its key */
+    size_t n;
 };
 
 static int compare_ids(const void *a, const void *b) {
@@ -219,8 +285,9 @@ static bool collect_swept(void *arg, const char *alias, const char *key_id) {
 
     if (bsearch(&key_id, work->swept_keys, work->n_swept_keys, sizeof(char *), compare_ids) !=
         NULL) {
-        sweep->aliases = must_realloc(sweep->aliases, sweep->n_aliases + 1, sizeof(char *));
-        sweep->aliases[sweep->n_aliases++] = text_dup(alias);
+        sweep->pairs = must_realloc(sweep->pairs, sweep->n + 2, sizeof(char *));
+        sweep->pairs[sweep->n++] = text_dup(alias);
+        sweep->pairs[sweep->n++] = text_dup(key_id);
     }
     return true;
 }
@@ -232,16 +299,16 @@ void group_key_aliases_sweep(struct group_work *work) {
         return;
     }
     qsort(work->swept_keys, work->n_swept_keys, sizeof(char *), compare_ids);
-    CHECK(view_each_alias(txn_view(work->txn), account_of(work), "", collect_swept, &sweep) == OK);
-    for (size_t i = 0; i < sweep.n_aliases; i++) {
-        const char *alias = sweep.aliases[i];
-        AUTO(text_release) char *key_id = state_alias(work->txn, account_of(work), alias);
+    CHECK(view_each_alias_in(txn_view(work->txn), account_of(work), EVERY_REGION, "", collect_swept,
+                             &sweep) == OK);
+    for (size_t i = 0; i < sweep.n; i += 2) {
+        const char *alias = sweep.pairs[i], *key_id = sweep.pairs[i + 1];
 
         if (!is_shared_key(work, key_id) || !is_item(work, key_item_of_alias(alias))) {
-            txn_delete_alias(work->txn, account_of(work), alias);
+            alias_drop_key(work->txn, account_of(work), alias, key_id, NULL);
         }
     }
-    texts_free(&sweep.aliases, &sweep.n_aliases);
+    texts_free(&sweep.pairs, &sweep.n);
     texts_free(&work->swept_keys, &work->n_swept_keys);
 }
 

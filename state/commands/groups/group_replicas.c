@@ -2,6 +2,8 @@
 
 #include "model/stages.h"
 #include "state/commands/groups/group_changes.h"
+#include "state/commands/groups/group_guards.h"
+#include "state/commands/groups/group_valid.h"
 #include "state/commands/groups/group_work.h"
 #include "state/commands/links.h"
 #include "state/commands/secret_ops.h"
@@ -68,10 +70,11 @@ void group_note_key(struct txn *txn, const struct apply_context *context, Redoub
     }
     if (replica != NULL) {
         text_set(&replica->kms_key_id, NULL); /* an earlier choice for that region would win */
+        replica_set_guard(replica, NULL);
     }
     AUTO(key_release) Redoubt__Key *key = NULL;
 
-    CHECK(view_owned_key(txn_view(txn), context->group, name, &key) == OK);
+    CHECK(view_common_key(txn_view(txn), context->group, name, region, &key) == OK);
     set_key_id(secret, key);
 }
 
@@ -141,6 +144,8 @@ void group_change_key(struct txn *txn, const struct apply_context *context, Redo
 
     by_default.region = (char *)(uintptr_t)context->region;
     by_default.name = (char *)(uintptr_t)VAULT_DEFAULT_ALIAS;
+    AUTO(text_release) char *former_id = grouped->key_id != NULL ? text_dup(grouped->key_id) : NULL;
+
     mark_former_keys(txn, context, secret, grouped->key != NULL ? grouped->key : &by_default);
     group_note_key(txn, context, secret, signed_key);
     /* A member that kept a key of its own would ignore DisableKey and the policy of the group's
@@ -150,19 +155,31 @@ void group_change_key(struct txn *txn, const struct apply_context *context, Redo
             group_serves_region(context, grouped->replicas[i]->region)) {
             text_set(&grouped->replicas[i]->kms_key_id, NULL);
         }
+        if (grouped->key != NULL &&
+            (former_id == NULL || !texts_are_equal(former_id, grouped->key_id))) {
+            replica_set_guard(grouped->replicas[i], NULL);
+        }
     }
 }
 
 /* The current value must be under that key already. Otherwise somebody who has moved an alias could
- * get the values of a secret without a right to its former key. */
+ * get the values of a secret without a right to its former key. A key that a caller has named
+ * for this region alone must not spread either. */
 bool group_review_key(struct txn *txn, const struct apply_context *context,
                       Redoubt__Secret *secret) {
     const Redoubt__Version *current = version_labelled(secret, STAGE_CURRENT);
     AUTO(key_release) Redoubt__Key *key = NULL;
 
-    CHECK(view_owned_key(txn_view(txn), context->group, secret->kms_key_id, &key) == OK);
-    if (key == NULL || secret->group->key_id != NULL ||
-        (current != NULL && !texts_are_equal(current->key_id, key->id))) {
+    const Redoubt__GroupReplica *own = grouped_replica(secret->group, context->region);
+
+    if (secret->group->key == NULL || secret->group->key_id != NULL ||
+        (own != NULL && own->kms_key_id != NULL)) {
+        return false;
+    }
+    CHECK(view_common_key(txn_view(txn), context->group, secret->kms_key_id, context->region,
+                          &key) == OK);
+    if (key == NULL || (current != NULL && !texts_are_equal(current->key_id, key->id)) ||
+        !group_guard_counterparts(txn, context, secret, key)) {
         return false;
     }
     group_note_key(txn, context, secret, NULL);
@@ -184,6 +201,10 @@ bool group_add_replicas(const struct apply_context *context, Redoubt__Secret *se
         }
         text_set(&replica->kms_key_id, kms_key_or_default(targets[i]->kms_key_id));
         FIELD_SET(replica, requests, replica->requests + 1);
+        replica->has_is_unlisted = replica->is_unlisted = false;
+        if (context->group->config->fixed_home != NULL && guard_is_valid(targets[i]->guard)) {
+            replica_set_guard(replica, targets[i]->guard);
+        }
         if (group_find_member(context->group->config, replica->region) == NULL) {
             text_set(&replica->via, context->region);
             FIELD_SET(replica, epoch_ms, context->group->epoch->began_ms);

@@ -126,7 +126,8 @@ static void keep_suspect(struct group_work *work, const char *name) {
 
 /* The name may belong to a secret that this region had before it joined, and that the group could
  * not replace. A standalone secret joins the group. A member's former replica may be of a secret
- * that was deleted long ago, so it becomes a conflict. */
+ * that was deleted long ago, so it becomes a conflict. While the group gathers, that member may
+ * still bring the secret. */
 static void settle_survey(struct group_work *work, const char *name, size_t place) {
     AUTO(secret_release) Redoubt__Secret *secret = secret_named(work, name);
     const Redoubt__Group *group = work->group;
@@ -136,7 +137,8 @@ static void settle_survey(struct group_work *work, const char *name, size_t plac
     }
     if (secret->replica_of == NULL) {
         group_adopt_secret(work->txn, work->context, group, secret);
-    } else if (group_find_member(group->config, secret->replica_of->region) != NULL) {
+    } else if (!group->config->gathers &&
+               group_find_member(group->config, secret->replica_of->region) != NULL) {
         (void)conflict_keep(work->txn, work->context, group, secret, place);
         txn_delete_secret(work->txn, group->config->account, secret);
     }
@@ -187,6 +189,8 @@ static void scan_secret(struct group_work *work, Redoubt__Secret *secret, size_t
         } else {
             settle_survey(work, secret->name, place);
         }
+    } else if (group->config->gathers && !group->is_returning) {
+        return; /* this region's secrets join when it is the primary */
     } else if (group->has_copy) {
         /* The prefix was widened after the time to which this region has been restored. */
         if (is_standalone && secret->group == NULL) {
@@ -203,6 +207,7 @@ static void scan_secret(struct group_work *work, Redoubt__Secret *secret, size_t
 
 static void group_scan(struct group_work *work) {
     const Redoubt__GroupConfig *config = work->group->config;
+    const uint64_t before = state_group_head(work->txn, work->group->id);
     AUTO(chunk_fini) struct chunk chunk = {.n = 0};
 
     CHECK(view_each_prefixed(txn_view(work->txn), config->account, config->prefix,
@@ -212,14 +217,34 @@ static void group_scan(struct group_work *work) {
         scan_secret(work, secret, i);
     }
     work->log->has_scan = chunk.n == LIMIT_GROUP_STEP;
+    work->log->adopted = state_group_head(work->txn, work->group->id);
+    work->log->has_adopted =
+        config->fixed_home != NULL && work->log->has_scan && work->log->adopted > before;
     work->log->has_restores_keys = work->log->restores_keys &= work->log->has_scan;
     text_set(&work->log->scan_after, work->log->has_scan ? chunk.rows[chunk.n - 1].name : NULL);
 }
 
-static bool may_scan(const Redoubt__Group *group, const Redoubt__GroupLog *log,
-                     const char *region) {
+/* A client's write waits behind the adopted secrets, and a member that lags refuses reads. An
+ * adoption therefore keeps pace with the members that answer. */
+static bool members_keep_up(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                            int64_t now_ms) {
+    for (size_t i = 0; log->has_adopted && i < log->n_peers; i++) {
+        const Redoubt__GroupPeer *peer = log->peers[i];
+
+        if (peer->has_copy && group_peer_agrees(group, peer) && peer->complete < log->adopted &&
+            peer->heard_ms != 0 &&
+            !group_has_waited(peer->heard_ms, now_ms, LIMIT_GROUP_SILENCE_MS)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool may_scan(const Redoubt__Group *group, const Redoubt__GroupLog *log, const char *region,
+                     int64_t now_ms) {
     return log->has_scan && (log->scan != REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT ||
-                             group_role(group, region, NULL) == GROUP_PRIMARY);
+                             (group_role(group, region, NULL) == GROUP_PRIMARY &&
+                              members_keep_up(group, log, now_ms)));
 }
 
 static bool may_claim(const Redoubt__Group *group, const Redoubt__GroupLog *log,
@@ -312,7 +337,7 @@ bool group_is_busy(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
 bool group_step_is_due(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                        const char *region, int64_t now_ms) {
     return log->waiting_ms == 0 || group->has_rewind_to || group->is_settling ||
-           may_scan(group, log, region) || may_claim(group, log, region) ||
+           may_scan(group, log, region, now_ms) || may_claim(group, log, region) ||
            may_retire(group, log, region, now_ms) || handover_has_expired(group, now_ms) ||
            group_may_confirm(group, log, now_ms) || group_may_take_over(group, log, region, now_ms);
 }
@@ -345,7 +370,7 @@ void group_advance(struct group_work *work) {
     if (work->group->is_settling) {
         group_settle(work);
     }
-    if (!work->group->has_rewind_to && may_scan(work->group, work->log, region)) {
+    if (!work->group->has_rewind_to && may_scan(work->group, work->log, region, now_ms)) {
         group_scan(work);
     }
     identities_sync(work);

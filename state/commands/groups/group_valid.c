@@ -60,6 +60,8 @@ bool group_config_is_valid(const Redoubt__GroupConfig *config) {
         config->n_former_members <= LIMIT_GROUP_MEMBERS &&
         config->n_kept_names <= LIMIT_GROUP_MEMBERS && config->n_preferred <= LIMIT_GROUP_MEMBERS &&
         (config->owns_keys || !config->takes_keys) &&
+        (config->fixed_home != NULL ? region_name_is_valid(config->fixed_home)
+                                    : !config->gathers) &&
         (config->removing == NULL || region_name_is_valid(config->removing)) &&
         mappings_are_valid(config->keys, config->n_keys) &&
         mappings_are_valid(config->functions, config->n_functions);
@@ -135,6 +137,9 @@ uint16_t group_order_level(const Redoubt__GroupOrder *order) {
         config != NULL && (config->acks_majority || config->is_automatic ||
                            config->reads_linearizable || config->n_preferred > 0);
 
+    if (config != NULL && config->fixed_home != NULL) {
+        return LEVEL_OF_FIXED_REGIONS;
+    }
     if (config != NULL && config_is_of_identities(config)) {
         return LEVEL_OF_IDENTITY_GROUP;
     }
@@ -148,18 +153,28 @@ uint16_t group_order_level(const Redoubt__GroupOrder *order) {
                                                                   : LEVEL_OF_GROUPS;
 }
 
+bool guard_is_valid(const Redoubt__RegionKey *guard) {
+    return guard == NULL ||
+           (text_is_within(guard->name, 1, LIMIT_KMS_KEY_ID) && kms_name_is_valid(guard->id));
+}
+
 bool grouped_is_valid(const Redoubt__Grouped *grouped) {
     bool is_valid =
         grouped != NULL && !grouped->is_suspect && group_copies_are_valid(grouped) &&
         grouped->n_replicas <= LIMIT_REPLICAS + LIMIT_GROUP_MEMBERS &&
+        grouped->n_homes <= LIMIT_REPLICAS + 1 &&
         (grouped->key_id == NULL || (grouped->key != NULL && kms_name_is_valid(grouped->key_id))) &&
         (grouped->key == NULL || regional_name_is_valid(grouped->key, LIMIT_KMS_KEY_ID));
 
+    for (size_t i = 0; is_valid && i < grouped->n_homes; i++) {
+        is_valid = region_name_is_valid(grouped->homes[i]);
+    }
     for (size_t i = 0; is_valid && i < grouped->n_replicas; i++) {
         const Redoubt__GroupReplica *replica = grouped->replicas[i];
         is_valid = region_name_is_valid(replica->region) &&
                    grouped_replica(grouped, replica->region) == replica &&
                    text_is_at_most(replica->kms_key_id, LIMIT_KMS_KEY_ID) &&
+                   guard_is_valid(replica->guard) &&
                    (replica->via == NULL || (region_name_is_valid(replica->via) &&
                                              strcmp(replica->via, replica->region) != 0));
     }

@@ -18,6 +18,8 @@ bool group_page_is_valid(const Redoubt__GroupPage *page);
 bool group_ballot_is_valid(const Redoubt__GroupBallot *ballot);
 /* Checks the state and the values of a secret in a page. */
 bool group_upsert_is_valid(const Redoubt__InboundItem *item);
+/* Accepts NULL. */
+bool guard_is_valid(const Redoubt__RegionKey *guard);
 bool grouped_is_valid(const Redoubt__Grouped *grouped);
 
 /* Returns the region level that all nodes need in order to apply the order alike. */

@@ -28,9 +28,13 @@ Redoubt__Group *groups_find_owner(const Redoubt__Groups *groups, const Redoubt__
     return NULL;
 }
 enum errc view_owned_key(const struct view *view, const Redoubt__Group *group, const char *name,
-                         Redoubt__Key **ret) {
+                         const char *region, Redoubt__Key **ret) {
     *ret = NULL;
     return OK;
+}
+enum errc view_common_key(const struct view *view, const Redoubt__Group *group, const char *name,
+                          const char *region, Redoubt__Key **ret) {
+    return view_owned_key(view, group, name, region, ret);
 }
 enum errc request_kms_subject(const struct request *request, const struct view *view,
                               const Redoubt__Groups *groups, struct kms_subject *ret) {

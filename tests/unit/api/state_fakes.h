@@ -57,6 +57,13 @@ enum errc view_each_alias(const struct view *view, const char *account, const ch
     return OK;
 }
 
+enum errc view_each_alias_in(const struct view *view, const char *account, const char *region,
+                             const char *after,
+                             bool (*each)(void *arg, const char *alias, const char *key_id),
+                             void *arg) {
+    return OK;
+}
+
 enum errc view_each_secret(const struct view *view, const char *account, uint64_t after_seq,
                            bool (*each)(void *arg, const Redoubt__Secret *secret), void *arg) {
     for (size_t i = after_seq; i < fake_state.n; i++) {

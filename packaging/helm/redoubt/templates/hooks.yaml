@@ -37,6 +37,9 @@ spec:
 {{- end }}
 {{- if and .Values.protect (not $isHeld) }}
   {{- $words := list "protect" "--yes" (printf "--account=%s" .Values.credentials.account) }}
+  {{- with .Values.grantAccess }}
+    {{- $words = append $words (printf "--grant-access=%s" .) }}
+  {{- end }}
   {{- $steps = append $steps (include "redoubt.adminCommand" (dict "top" . "name" "protect" "args" $words)) }}
 {{- end }}
 {{- $words := list "node" "roll-regions" (printf "--release=%s" .Release.Name) (printf "--wait=%s" (empty $steps | ternary "no" "yes"))

@@ -413,7 +413,8 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
     buf_fini(&text);
 }
 
-#define GROUP_OPTIONS "acks:s,automatic:b,preferred:[s],reads:s,takes_keys:b,owns_keys:b"
+#define GROUP_OPTIONS                                                                              \
+    "acks:s,automatic:b,preferred:[s],reads:s,takes_keys:b,owns_keys:b,fixed_regions:b,gathers:b"
 #define GROUP_CHANGED                                                                              \
     "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
     "s,reason:s}],low_region:s," GROUP_OPTIONS                                                     \
@@ -515,14 +516,16 @@ static const struct pinned_op {
     {"ListPromotedSecrets", "POST /v1/return/list", "{region:s!,after:s}", NULL},
     {"ReturnSecrets", "POST /v1/return/send", "{region:s!,secrets:s!,force:b}", NULL},
     {"CreateFailoverGroup", "POST /v1/groups/create",
-     "{group:s!,regions:s!,account:s,prefix:s,takes_keys:b,add_keys:s,keys:s,functions:s,acks:s,"
+     "{group:s!,regions:s!,account:s,prefix:s,takes_keys:b,add_keys:s,fixed_regions:b,gathers:b,"
+     "writer:s,keys:s,functions:s,acks:s,"
      "automatic:b,preferred:s,"
-     "reads:s,how:s,witness:s}",
+     "reads:s,how:s,witness:s,forecast:b}",
      GROUP_CHANGED},
     {"UpdateFailoverGroup", "POST /v1/groups/update",
      "{group:s!,add_region:s,remove_region:s,keep_name:s,drop_name:s,keys:s,functions:s,acks:s,"
      "automatic:b,preferred:s,"
-     "reads:s,trusts_restarts:b,how:s,prefix:s,takes_keys:b,add_keys:s,whole_account:b,"
+     "reads:s,trusts_restarts:b,how:s,prefix:s,takes_keys:b,add_keys:s,fixed_regions:b,gathers:b,"
+     "writer:s,whole_account:b,"
      "add_witness:s,remove_witness:s,former_keys:b}",
      GROUP_CHANGED},
     {"DeleteFailoverGroup", "POST /v1/groups/delete", "{group:s!,force:b}",
@@ -562,7 +565,8 @@ static const struct pinned_op {
     {"OrderGroup", "POST /v1/groups/order",
      "{group:s!,how:s,document:s!,ordered_in:s,caller:s,principal:s}", NULL},
     {"ListKeyMatches", "POST /v1/groups/matches", "{group:s!}", "{matches:s,is_partial:b}"},
-    {"CheckGroupMember", "POST /v1/groups/check", "{id:s,region:s!,document:s!,needs:s}",
+    {"CheckGroupMember", "POST /v1/groups/check",
+     "{id:s,region:s!,document:s!,needs:s,add_keys:s,writer:s,forecast:b}",
      "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs_former_keys:b,needs:s,is_partial:b,"
      "id:s,level:n}"},
     {"ReadPromotionNotices", "POST /v1/stale/heard", "{region:s}", "{state:s,region:s,reason:s}"},
@@ -602,10 +606,13 @@ static const struct pinned_op {
      "expires_ms:n}"},
     {"ListNameReaders", "POST /v1/groups/name-readers", "{group:s!,name:s!}",
      "{readers:[{arn:s,secret:s}],policies:[s],is_partial:b}"},
-    {"ListRegionalKeys", "POST /v1/groups/regional-keys", "{account:s,region:s,after:s}",
-     "{keys:[s],next:s}"},
-    {"ListRegionalSecrets", "POST /v1/groups/regional-secrets", "{account:s,region:s,after:s}",
-     "{secrets:[{name:s,key:s,former_keys:[s]}],next:s}"},
+    {"ListRegionalKeys", "POST /v1/groups/regional-keys", "{account:s,region:s,after:s,all:b}",
+     "{keys:[s],grants:[s],next:s}"},
+    {"ListRegionalSecrets", "POST /v1/groups/regional-secrets",
+     "{account:s,region:s,after:s,all:b}", "{secrets:[{name:s,key:s,group:s,primary:s}],next:s}"},
+    {"ListAccessGains", "POST /v1/groups/access-gains",
+     "{account:s,region:s,group:s!,regions:s!,of_keys:b,takes_keys:b,after:s}",
+     "{gains:[{arn:s,action:s,resource:s,region:s}],next:s}"},
     {"ListSettings", "POST /v1/settings/list", "{}", "{settings:[{scope:s,name:s,value:s}]}"},
     {"ChangeSettings", "POST /v1/settings/change", "{scope:s!,document:s!,how:s}",
      "{changes:[{change:s,scope:s,name:s,value:s,former:s}],done:b}"},

@@ -220,6 +220,7 @@ static const struct expected {
     {"POST", "/v1/groups/state", true, false, false},
     {"POST", "/v1/groups/check", true, false, false},
     {"POST", "/v1/groups/matches", true, false, false},
+    {"POST", "/v1/groups/access-gains", true, false, false},
     {"POST", "/v1/groups/drill", true, false, false},
     {"POST", "/v1/groups/order", true, false, false},
     {"POST", "/v1/groups/conflicts", true, false, false},

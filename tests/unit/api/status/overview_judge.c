@@ -288,6 +288,8 @@ static void test_failures_that_the_leader_finds(void **state) {
     FINDS("secrets_locked", checks->locked = 1);
     FINDS("(group_keys_differ)", checks->keys_differ = 1);
     FINDS("(group_versions_unguarded)", checks->unguarded = 1);
+    FINDS("(group_failover_affects_callers)", checks->affected.n = 1;
+          SAY(checks->affected.group, "apps"));
     FINDS("clock_off", checks->misdated = 1);
     FINDS("(group_secrets_outside)", checks->ungrouped = 1);
     FINDS("(secrets_partly_locked)", checks->partly_locked = 1);
@@ -474,6 +476,8 @@ static void test_a_majority_of_three(void **state) {
     members[1].failed = 1;
     assert_says("Writes to a secret that no majority can store are not acknowledged.");
     FINDS("(group_failed_over)", add_majority_group(3), SAY(own_group.cause, GROUP_BY_AUTOMATIC));
+    FINDS("(group_gathering)", add_majority_group(3),
+          own_group.gathers = west_group.gathers = true);
     own_group.began_ms = west_group.began_ms = NOW_MS - (int64_t)15 * 60 * 1000;
     assert_string_equal(kinds_found(), "");
 }
