@@ -197,8 +197,10 @@ bool request_retries_home(struct request *request) {
 void request_doubt_deactivation(struct request *request) {
     const bool is_done =
         request->code == OK && (request->call == NULL || relayed(request, "HTTP/1.1 200 ") != NULL);
-    const bool is_local = request->skips_home ||
-                          metric_clock_us() - request->start_us >= (uint64_t)DEACTIVATION_MS * 1000;
+    /* The event loop has a coarser clock, so a wait of full length can end a little early. */
+    const uint64_t full_wait_us = (uint64_t)DEACTIVATION_MS * 900;
+    const bool is_local =
+        request->skips_home || metric_clock_us() - request->start_us >= full_wait_us;
 
     if (is_done && is_local && exchange_is_balanced(request->waiter.exchange) &&
         currency_lapse_ms(request->service->currency) < BALANCER_NOTICES_MS + DEACTIVATION_MS) {
