@@ -118,6 +118,7 @@ def check_outcome(cluster, callers, secrets, before, planned, is_exact=True):
         groups.wait_settled(cluster, via, "all")
 
 
+@pytest.mark.also_real
 def test_the_plan_names_every_difference_and_a_failover_makes_none(site):
     cluster, (callers, secrets) = site.cluster, account_in_use(site)
     before, planned = table(callers, secrets), plan(cluster)

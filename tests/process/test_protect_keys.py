@@ -1,4 +1,6 @@
 """Aliases, multi-Region keys and grants in an account that `redoubt protect` protects."""
+import json
+
 import pytest
 
 import groups
@@ -6,6 +8,7 @@ import wire
 from cluster import REGIONS, Cluster, eventually
 from groups import EAST, EUROPE, WEST
 from key_boundaries import ROOT, Site, allow
+from test_group_keys import days_later
 from test_protect import expect, names, protect
 
 pytestmark = pytest.mark.simulated
@@ -118,6 +121,7 @@ def test_a_multi_region_key_answers_for_a_lost_region(cluster, is_protected, los
     write_and_read(cluster, lost, EUROPE, "pair")
 
 
+@pytest.mark.also_real
 def test_related_keys_keep_their_own_state_and_share_a_rotation(cluster):
     key = new_key(cluster, EAST, MultiRegion=True)
     replicate(cluster, key, WEST)
@@ -175,3 +179,43 @@ def test_keys_that_stay_in_their_region_are_named_at_the_end(cluster):
     for loss in groups.command(cluster, EAST, "status")["losses"]:
         assert f"{loss['region']}: {loss['what']}" in said
     assert "KMS key" not in protect(cluster).partition("Not protected")[2]
+
+
+@pytest.mark.only_simulated
+def test_related_keys_are_destroyed_one_after_the_other(cluster):
+    key = new_key(cluster, EAST, MultiRegion=True)
+    replicate(cluster, key, WEST)
+    for region in (EAST, WEST):
+        kms(cluster, region).create_alias(AliasName=ALIAS, TargetKeyId=key)
+    protected(cluster)
+    for region in (WEST, EAST):
+        kms(cluster, region).schedule_key_deletion(KeyId=key, PendingWindowInDays=7)
+
+    def state(region):
+        try:
+            return describe(cluster, region, ALIAS, EUROPE)["KeyState"]
+        except kms(cluster, region).exceptions.NotFoundException:
+            return None
+    with days_later(cluster, 8, REGIONS):
+        eventually(lambda: [state(EAST), state(WEST)] == ["PendingDeletion", None], 300, every=2)
+    with days_later(cluster, 16, REGIONS):
+        eventually(lambda: state(EAST) is None, 300, every=2)
+        assert all(key not in str(kms(cluster, region).list_keys()["Keys"]) for region in REGIONS)
+
+
+@pytest.mark.parametrize("n_steps", [1, 2, 3, 4, 7, 8, 9])
+def test_a_site_is_lost_for_good_between_two_steps(cluster, n_steps):
+    key = new_key(cluster, EAST, MultiRegion=True)
+    replicate(cluster, key, WEST)
+    for region in REGIONS:
+        kms(cluster, region).create_alias(AliasName=ALIAS, TargetKeyId=new_key(cluster, region))
+        cluster.client(region).create_secret(Name=f"{region}/db", SecretString="hush", KmsKeyId=ALIAS)
+    cluster.client(EAST).create_secret(Name="pair", SecretString="hush", KmsKeyId=key, AddReplicaRegions=[{"Region": WEST, "KmsKeyId": key}])
+    for step in json.loads(groups.run(cluster.wait_idle(), EAST, "protect", "--dry-run", "--json").stdout)["steps"][:n_steps]:
+        assert groups.run(cluster, EAST, *step).returncode == 0
+    groups.wait_settled(cluster, EAST, "all")
+    cluster.kill(WEST)
+    groups.wait_settled(cluster, EAST, "all", without=[WEST])
+    protected(cluster, "--without", WEST)
+    for region, name in ((EAST, "pair"), (WEST, "pair"), (EAST, f"{EAST}/db"), (EUROPE, f"{EUROPE}/db")):
+        write_and_read(cluster, region, EUROPE, name)
