@@ -475,9 +475,9 @@ static void test_a_majority_of_three(void **state) {
     assert_true(own_group.spare == 0 && !own_group.can_fail_over);
     members[1].failed = 1;
     assert_says("Writes to a secret that no majority can store are not acknowledged.");
-    FINDS("(group_failed_over)", add_majority_group(3), SAY(own_group.cause, GROUP_BY_AUTOMATIC));
     FINDS("(group_gathering)", add_majority_group(3),
           own_group.gathers = west_group.gathers = true);
+    FINDS("(group_failed_over)", add_majority_group(3), SAY(own_group.cause, GROUP_BY_AUTOMATIC));
     own_group.began_ms = west_group.began_ms = NOW_MS - (int64_t)15 * 60 * 1000;
     assert_string_equal(kinds_found(), "");
 }
