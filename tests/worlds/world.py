@@ -82,7 +82,8 @@ class World:
         if not fact.is_retired:
             fact.is_retired = True
             present = {"seen-by-majority": fact.was_seen_by_majority(), "keyed": fact.is_keyed, "unanswered": state is None,
-                       "wrong-state": state is not None, "refused": state == REFUSED, "expired": state == EXPIRED}
+                       "wrong-state": state is not None, "refused": state == REFUSED, "expired": state == EXPIRED,
+                       "refusal-promised": fact.states[self.promised(fact)] == REFUSED}
             self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [word for word, is_true in present.items() if is_true])
 
     def note_destruction(self, region):
@@ -159,7 +160,7 @@ class World:
             getattr(past, name)(self)
         self.access.take()
         first, mishap, delay = self.deployment.members[0], self.plan.mishap, self.plan.mishap_seconds
-        patience = {"seconds": delay} if mishap == "interruption" else {}
+        patience = {"seconds": delay} if mishap == "interruption" else self.nemesis.patience()
         loss = threading.Timer(delay, lambda: self.nemesis.kill(self.nemesis.find_primary() or first) if mishap == "loss" else None)
         loss.start()
         self.circumstances.update([f"protect-{mishap}"] * bool(mishap))
