@@ -157,13 +157,12 @@ def check_lag(world):
 
 def serves_its_past(world, node, refusal):
     """A region that has gone back to before the reader was created cannot know the reader until a member answers. The region must then say that
-    it is not current, let the reader's SDK retry, and answer the administrator from the state that it has. The reader creates the secret, so
-    that state can also have the reader and lack the secret, which the administrator's answer must then confirm."""
+    it is not current, let the reader's SDK retry, and answer the administrator from the state that it has."""
     region = world.deployment.region_of(node)
-    if region not in world.before_reader or not (refusal.is_behind and (refusal.is_unavailable or refusal.code == "ResourceNotFoundException")):
+    if region not in world.before_reader or not (refusal.is_behind and refusal.is_unavailable):
         return False
     answer = world.client.but(via=node, region=region).call("GetSecretValue", timeout=3, SecretId=CONSTANT)
-    return (answer.is_ok and refusal.is_unavailable) or answer.code == "ResourceNotFoundException"
+    return answer.is_ok or answer.code == "ResourceNotFoundException"
 
 
 def check_serving(world, node):

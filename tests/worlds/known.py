@@ -29,6 +29,9 @@ KNOWN = [
     Known("deleted-key-is-retried", "Without --automatic, a restored member answers a deleted access key with a 503 instead of a final refusal, "
           "for as long as the home of the identities is away.",
           "identity-kept", "!automatic snapshot|restore|rebuild impaired unanswered refusal-promised", (50120,)),
+    Known("restored-member-denies-a-secret", "A restored member that reaches no other member passes /readyz, and answers NotFound for a secret "
+          "that was created after its backup.",
+          "serves", "restore damaged-site own-isolate !unanswered !passes-current !former-site", (82913,)),
 
     # Lost sites
     Known("advice-for-a-lost-site", "`invite` advises a command on a site that is lost.", "advice", "step-invite", (573, 3)),
