@@ -103,7 +103,10 @@ struct service {
     struct web_providers *_Atomic web_providers; /* the trusted OIDC providers, or NULL */
     struct sign_in_calls *_Atomic sign_ins;      /* NULL: no provider has the code flow */
     struct vitals vitals;
-    struct currency *currency; /* NULL: the region always counts as current */
+    uint64_t generation; /* the site's generation (crypto/tls/tls.h) */
+    struct dropped_nodes dropped;
+    _Atomic uint64_t own_reasons; /* the reasons of serving.def that the main thread sets */
+    struct currency *currency;    /* NULL: the region always counts as current */
     struct peer_client *peers;
     struct shipper *shipper;      /* answers the probes of failover groups */
     struct scheduler *scheduler;  /* runs the background jobs; may be NULL */

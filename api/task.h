@@ -57,6 +57,7 @@ struct task {
     const char *signer;      /* JSON members that identify a signed caller for auditing, or NULL */
     const char *peer_region; /* from the certificate of a caller at the peer listener, or "" */
     uint64_t peer_node;      /* from the same certificate, or 0 */
+    uint64_t peer_generation;
     const char *from_region; /* the region that forwarded a change of identities, or NULL */
 
     /* The wait functions below store their results in these members. */

@@ -183,8 +183,10 @@ static void write_next(struct events_source *sources, size_t n, struct events_pa
 }
 
 enum errc events_merge(struct events_source *sources, size_t n, struct events_page *ret) {
-    *ret = (struct events_page){.events = calloc(EVENTS_MAX, sizeof(struct event)),
-                                .has_missing = true};
+    ret->events = calloc(EVENTS_MAX, sizeof(struct event));
+    ret->n = ret->n_missing = 0;
+    ret->next[0] = '\0';
+    ret->has_missing = true;
     if (ret->events == NULL) {
         return ERR_NO_MEMORY;
     }

@@ -24,8 +24,8 @@ struct events_source {
 MUSTCHECK bool events_sources_read(const char *after, const uint64_t *nodes, size_t n_nodes,
                                    struct events_source ret[LIMIT_PEERS], size_t *ret_n);
 
-/* Moves records from the sources into *ret, whose events the caller owns. Fails only with
- * ERR_NO_MEMORY. */
+/* Moves records from the sources into *ret, whose events the caller owns. The names of
+ * regions in *ret stay. Fails only with ERR_NO_MEMORY. */
 MUSTCHECK enum errc events_merge(struct events_source *sources, size_t n, struct events_page *ret);
 
 #endif

@@ -43,6 +43,8 @@ static const struct json_member page_members[] = {
     {"events", MEMBER_ITEMS, NEEDED(events), COUNT(n), .max = EVENTS_MAX, .of = &event_json},
     {"next", MEMBER_TEXT, AT(next)},
     {"missing", MEMBER_LIST, AT(missing), COUNT(n_missing), HAS(has_missing), .of = &gap_json},
+    {"region", MEMBER_TEXT, AT(region)},
+    {"other_members", MEMBER_TEXT, AT(other_members)},
 };
 const struct json_struct events_page_json = JSON_STRUCT(page_members);
 #undef SELF

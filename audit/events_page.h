@@ -48,6 +48,9 @@ struct events_page {
     struct events_gap missing[LIMIT_PEERS];
     size_t n_missing;
     bool has_missing; /* false in responses from releases 0.2.0 and earlier */
+    /* These two members are set only if the region shares a failover group with other regions. */
+    char region[LIMIT_REGION_NAME + 1];
+    char other_members[LIMIT_PEERS * (LIMIT_REGION_NAME + 1)]; /* separated by commas */
 };
 
 extern const struct json_struct events_part_json, events_page_json;

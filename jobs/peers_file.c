@@ -19,8 +19,8 @@ enum { FILE_MAX = 2 * LIMIT_PEERS * LIMIT_PEER_ADDRESSES };
 
 struct saved_peer {
     char name[LIMIT_REGION_NAME + 1], addresses[LIMIT_PEER_ADDRESSES + 1];
-    bool is_isolated, is_paused, is_removed;
-    uint64_t removals;
+    bool is_isolated, is_paused, is_removed, is_invited;
+    uint64_t removals, generation;
 };
 
 struct saved_peers {
@@ -31,9 +31,10 @@ struct saved_peers {
 
 #define SELF struct saved_peer
 static const struct json_member peer_members[] = {
-    {"name", MEMBER_TEXT, NEEDED(name)},        {"addresses", MEMBER_TEXT, NEEDED(addresses)},
+    {"name", MEMBER_TEXT, NEEDED(name)},        {"addresses", MEMBER_TEXT, AT(addresses)},
     {"isolated", MEMBER_FLAG, AT(is_isolated)}, {"paused", MEMBER_FLAG, AT(is_paused)},
     {"removed", MEMBER_FLAG, AT(is_removed)},   {"removals", MEMBER_POSITIVE, AT(removals)},
+    {"invited", MEMBER_FLAG, AT(is_invited)},   {"generation", MEMBER_POSITIVE, AT(generation)},
 };
 static const struct json_struct peer_json = JSON_STRUCT(peer_members);
 #undef SELF
@@ -51,7 +52,8 @@ static const struct json_struct file_json = JSON_STRUCT(file_members);
  * address of a witness that was replaced. */
 static bool is_later(const struct service *service, const struct saved_peer *saved,
                      const Redoubt__Peer *stored) {
-    if (stored == NULL || (stored->addresses == NULL && !stored->removed)) {
+    if (stored == NULL || (stored->addresses == NULL && !stored->removed) ||
+        (!stored->removed && !saved->is_removed && saved->generation > stored->generation)) {
         return true;
     }
     const bool went_back = recovery_lock(service)->went_back;
@@ -76,7 +78,8 @@ static bool is_missing(const struct service *service, const struct saved_peer *s
         return false;
     }
     if (saved->is_removed) {
-        return peer_regions_can_call(service->regions, saved->name);
+        return peer_regions_can_call(service->regions, saved->name) ||
+               (saved->is_invited && stored == NULL);
     }
     return !cloud_address_is(saved->addresses) &&
            (!saved->is_isolated || level >= LEVEL_OF_PEER_MARKS) &&
@@ -97,6 +100,9 @@ static struct proposal *new_proposal(struct saved_peer *saved, int64_t now_ms) {
     peer.addresses = saved->addresses;
     peer.has_isolated = peer.isolated = saved->is_isolated;
     peer.has_paused = peer.paused = saved->is_paused;
+    peer.has_invited = peer.invited = saved->is_invited;
+    peer.has_generation = saved->generation != 0;
+    peer.generation = saved->generation;
     addition.peer = &peer;
     FIELD_SET(&addition, now_ms, now_ms);
     return proposal_new(COMMAND_PEER_SET, &addition.base);
@@ -150,7 +156,7 @@ bool peers_file_restore(struct peers_file *file, struct job *job, struct service
         struct saved_peer *peer = &saved.items[i];
 
         if (strcmp(saved.region, service->region) == 0 && is_missing(service, peer) &&
-            peer_addresses_check(peer->name, peer->addresses, &err) == OK) {
+            (peer->is_removed || peer_addresses_check(peer->name, peer->addresses, &err) == OK)) {
             file->is_restored = restore_peer(job, service, peer);
         }
     }
@@ -160,9 +166,12 @@ bool peers_file_restore(struct peers_file *file, struct job *job, struct service
 
 static void list_peer(void *arg, const struct peer_region *region) {
     struct saved_peers *saved = arg;
-    /* A removed peer is saved only if [peers] still lists it, because a region with an empty store
-     * would trust that peer again. */
-    const char *addresses = region->is_removed ? region->configured : region->added;
+    /* A removed peer is saved only if a region with an empty store would trust it again, because
+     * [peers] lists it or another peer would introduce it. */
+    const char *addresses = !region->is_removed          ? region->added
+                            : region->configured != NULL ? region->configured
+                            : region->is_invited         ? ""
+                                                         : NULL;
 
     if (addresses != NULL && !cloud_address_is(addresses) && saved->n < LIMIT_PEERS) {
         struct saved_peer *peer = &saved->items[saved->n++];
@@ -171,6 +180,8 @@ static void list_peer(void *arg, const struct peer_region *region) {
         (void)snprintf(peer->addresses, sizeof(peer->addresses), "%s", addresses);
         peer->is_removed = region->is_removed;
         peer->removals = region->removals;
+        peer->is_invited = region->is_invited;
+        peer->generation = region->generation;
         peer->is_isolated = region->is_isolated;
         peer->is_paused = region->is_paused;
     }

@@ -100,6 +100,8 @@ enum {
     LEVEL_OF_ALIAS_TARGETS = 13,
     /* A version records that it is under another KMS key than its secret names. */
     LEVEL_OF_FORMER_KEYS = 13,
+    /* A site can be replaced under its own name, and peers pass invited regions on. */
+    LEVEL_OF_GENERATIONS = 13,
     /* A contact records that the peer has shown this region a loss of data. */
     LEVEL_OF_LOSS_MARKS = 13,
     /* A failover group records that it is older than kept names. */

@@ -3,6 +3,7 @@
  * one place: the mailbox, the list of active transfers, or back with its owner. */
 #include "net/peer_client.h"
 
+#include "base/bytes.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -100,7 +101,8 @@ static bool find_route(struct peer_client *client, struct transfer *transfer) {
     if (!found || (transfer->turn.is_witness && !call->may_be_to_witness)) {
         return false;
     }
-    route_to_region(tls_region_label(call->region, transfer->turn.is_witness).text, address, ret);
+    route_to_region(tls_region_label(call->region, transfer->turn.is_witness).text,
+                    transfer->turn.generation, address, ret);
     return true;
 }
 
@@ -134,6 +136,15 @@ struct peer_call *transfer_detach(struct peer_client *client, struct transfer *t
     return transfer->call;
 }
 
+/* The answer stops this node for good, so it counts only from a node of this region or from a
+ * trusted peer. */
+static void note_replacement(const struct peer_client *client, const struct peer_call *call) {
+    if (client->replaced_cb != NULL && call->response.len == sizeof(uint64_t) &&
+        (call->node != 0 || peer_regions_trust(client->regions, call->region))) {
+        client->replaced_cb(client->replaced_arg, get_be64(call->response.data));
+    }
+}
+
 /* What became of it goes to the caller; the transfer is detached. */
 void transfer_finish(struct peer_client *client, struct transfer *transfer, CURLcode result) {
     struct peer_call *call = transfer->call;
@@ -163,6 +174,9 @@ void transfer_finish(struct peer_client *client, struct transfer *transfer, CURL
          * next call to its region therefore tries another node first. */
         transfer->turn.tried++;
         peer_regions_prefer(client->regions, call->region, &transfer->turn);
+    }
+    if (code == OK && status == PEER_STATUS_REPLACED) {
+        note_replacement(client, call);
     }
     if (code == OK && status != 503) {
         peer_watch_note_answer(&client->watch, transfer);
@@ -542,6 +556,13 @@ void peer_client_set_detour(struct peer_client *client,
     CHECK(!client->started);
     client->detour = take;
     client->detour_arg = arg;
+}
+
+void peer_client_on_replacement(struct peer_client *client,
+                                void (*replaced_cb)(void *arg, uint64_t generation), void *arg) {
+    CHECK(!client->started);
+    client->replaced_cb = replaced_cb;
+    client->replaced_arg = arg;
 }
 
 void peer_client_give_back(struct peer_client *client, struct peer_call *call) {

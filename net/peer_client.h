@@ -86,6 +86,12 @@ void peer_client_set_ticker(struct peer_client *client,
  * peer_client_close. */
 void peer_client_set_detour(struct peer_client *client,
                             bool (*take)(void *arg, struct peer_call *call), void *arg);
+/* A node gets this status if its site was replaced, or if its region has gone on without it. The
+ * body has the site's present generation in eight big-endian bytes, or 0 in the second case. */
+enum { PEER_STATUS_REPLACED = 410 };
+/* The callback runs on the client's thread for each such answer. Set it before the start. */
+void peer_client_on_replacement(struct peer_client *client,
+                                void (*replaced_cb)(void *arg, uint64_t generation), void *arg);
 /* Any thread. */
 void peer_client_give_back(struct peer_client *client, struct peer_call *call);
 MUSTCHECK enum errc peer_client_start(struct peer_client *client, struct err *err);

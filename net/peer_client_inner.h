@@ -31,6 +31,8 @@ struct peer_client {
     void *tick_arg;
     bool (*detour)(void *arg, struct peer_call *call); /* NULL: there is none */
     void *detour_arg;
+    void (*replaced_cb)(void *arg, uint64_t generation); /* may be NULL */
+    void *replaced_arg;
     pthread_t thread;
     bool started, closed;
     /* The client's thread. */

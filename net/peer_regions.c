@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "model/json_struct.h"
 #include "net/cloud_address.h"
 #include "net/peer_route.h"
 
@@ -246,6 +247,7 @@ static enum errc add_configured(struct table *table, const struct peer *peer, st
     }
     entry = table_add(table, peer->region);
     CHECK(entry != NULL);
+    entry->generation = entry->configured_generation = peer->generation;
     entry->configured = strdup(peer->address);
     return entry->configured != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 }
@@ -305,7 +307,12 @@ static bool overlay_record(void *arg, const Redoubt__Peer *record) {
     entry->is_removed = record->has_removed && record->removed;
     entry->is_isolated = record->has_isolated && record->isolated;
     entry->removals = record->removals;
-    if (record->addresses != NULL) {
+    entry->is_invited = record->invited;
+    if (record->generation > entry->generation) {
+        entry->generation = record->generation;
+    }
+    /* A restored store may have the addresses of a site that was replaced later. */
+    if (record->addresses != NULL && record->generation == entry->generation) {
         entry->added = strdup(record->addresses);
         overlay->code = entry->added != NULL ? OK : ERR_NO_MEMORY;
     }
@@ -327,6 +334,7 @@ static enum errc copy_configured(const struct table *from, struct table *to) {
         }
         entry = table_add(to, from->entries[i].name);
         CHECK(entry != NULL);
+        entry->generation = entry->configured_generation = from->entries[i].configured_generation;
         entry->configured = strdup(from->entries[i].configured);
         if (entry->configured == NULL) {
             return ERR_NO_MEMORY;
@@ -348,8 +356,7 @@ static void keep_current(struct table *from, struct table *to) {
         }
         if (former != NULL && peer_region_can_be_called(former)) {
             entry->probes = former->probes;
-            entry->arrived_ms = former->arrived_ms;
-            entry->is_arrival_retry = former->is_arrival_retry;
+            entry->arrival = former->arrival;
         }
         if (former != NULL && former->all != NULL && entry->all != NULL) {
             address_at(former->all, former->current, address);
@@ -437,6 +444,18 @@ bool peer_regions_trust(struct peer_regions *regions, const char *name) {
     return has_region(regions, name, peer_region_is_trusted);
 }
 
+uint64_t peer_regions_generation(struct peer_regions *regions, const char *name) {
+    if (regions == NULL) {
+        return 0;
+    }
+    CHECK(pthread_mutex_lock(&regions->lock) == 0);
+    const struct peer_region *entry = table_find(regions->table, name);
+    const uint64_t generation = entry != NULL ? entry->generation : 0;
+
+    CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+    return generation;
+}
+
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name) {
     const struct peer_region *entry;
     bool is_paused;
@@ -507,14 +526,13 @@ void peer_regions_note_probes(struct peer_regions *regions, const char *name,
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
 }
 
-void peer_regions_note_arrival(struct peer_regions *regions, const char *name, uint64_t now_ms,
-                               bool is_retry) {
+void peer_regions_note_arrival(struct peer_regions *regions, const char *name,
+                               const struct peer_arrival *arrival) {
     CHECK(pthread_mutex_lock(&regions->lock) == 0);
     struct peer_region *entry = table_find(regions->table, name);
 
     if (entry != NULL) {
-        entry->arrived_ms = now_ms;
-        entry->is_arrival_retry = is_retry;
+        entry->arrival = *arrival;
     }
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
 }
@@ -593,6 +611,7 @@ bool peer_regions_address(struct peer_regions *regions, const char *name, struct
         size_t n = address_count(entry->all);
         turn->n = n;
         turn->is_witness = entry->is_witness;
+        turn->generation = entry->generation;
         if (turn->tried == 0) {
             turn->first = turn->wanted > 0 ? (turn->wanted - 1) % n : entry->current;
         }
@@ -616,3 +635,13 @@ void peer_regions_prefer(struct peer_regions *regions, const char *name,
     }
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
 }
+
+#define SELF struct region_risks
+static const struct json_member risks_members[] = {
+    {"counted", MEMBER_FLAG, AT(is_there)},
+    {"secrets", MEMBER_COUNT, AT(secrets)},
+    {"replicated_secrets", MEMBER_COUNT, AT(replicated)},
+    {"keys", MEMBER_COUNT, AT(keys)},
+};
+const struct json_struct region_risks_json = JSON_STRUCT(risks_members);
+#undef SELF

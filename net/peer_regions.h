@@ -16,10 +16,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct json_struct;
 struct peer_regions;
 
 /* This prefix marks a list of addresses as a witness's, in [peers] and in stored records. */
-#define WITNESS_PREFIX "witness@"
+#define WITNESS_PREFIX       "witness@"
+
+/* In [peers], this text and the peer's generation may follow the addresses. */
+#define PEER_GENERATION_MARK "/generation="
 
 /* Returns the addresses without WITNESS_PREFIX. */
 const char *peer_addresses_bare(const char *addresses);
@@ -32,6 +36,7 @@ struct peer {
     const char *region;
     const char *address; /* "host:port", "[v6]:port"; several, separated by commas: nodes of the
                             region, tried in turn until one takes the connection */
+    uint64_t generation;
 };
 
 /* When this node last heard a peer, by the probes of api/status/link_probes.h. All times are
@@ -43,6 +48,21 @@ struct peer_probes {
     unsigned failures;                  /* in a row */
     bool is_refused;
     char error[256];
+};
+
+/* The numbers of things that the loss of a region would take away (api/status/at_risk.h). */
+struct region_risks {
+    bool is_there; /* false if the region has not reported them */
+    uint64_t secrets, replicated, keys;
+};
+
+extern const struct json_struct region_risks_json;
+
+/* A peer's latest probe of this region. */
+struct peer_arrival {
+    uint64_t at_ms; /* monotonic; 0 if no probe has arrived */
+    bool is_retry;
+    struct region_risks risks;
 };
 
 /* All that is known of one region. */
@@ -60,8 +80,10 @@ struct peer_region {
     unsigned level;          /* as the region said last; 0: not known */
     uint64_t quiet_until_ms; /* see peer_regions_may_wait_for(); 0: the region answers */
     struct peer_probes probes;
-    uint64_t arrived_ms; /* monotonic; the arrival of the peer's own latest probe, or 0 */
-    bool is_arrival_retry;
+    struct peer_arrival arrival;
+    bool is_invited;
+    /* Only this generation of the site is called, and served (crypto/tls/tls.h). */
+    uint64_t generation, configured_generation;
     size_t current; /* place of the address that took the last connection */
 };
 
@@ -88,6 +110,8 @@ bool peer_regions_is_isolated(struct peer_regions *regions, const char *name);
 /* Returns true for a peer that runs Redoubt and is not isolated. If this region shares its
  * identities, it shares them with these peers. */
 bool peer_regions_trust(struct peer_regions *regions, const char *name);
+/* Returns 0 for an unknown region. A removed peer keeps its generation. */
+uint64_t peer_regions_generation(struct peer_regions *regions, const char *name);
 /* Nothing is to be shipped there for now. */
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name);
 /* Another one whenever anything has changed. */
@@ -125,8 +149,8 @@ bool peer_regions_may_wait_for(struct peer_regions *regions, const char *name, u
 /* Both functions ignore a region that is not in the table. */
 void peer_regions_note_probes(struct peer_regions *regions, const char *name,
                               const struct peer_probes *probes);
-void peer_regions_note_arrival(struct peer_regions *regions, const char *name, uint64_t now_ms,
-                               bool is_retry);
+void peer_regions_note_arrival(struct peer_regions *regions, const char *name,
+                               const struct peer_arrival *arrival);
 
 /* The first peer behind `after` in order of names ("": of all); "" when there is none. */
 void peer_regions_next(struct peer_regions *regions, const char *after,
@@ -136,6 +160,7 @@ void peer_regions_next(struct peer_regions *regions, const char *after,
 struct peer_turn {
     size_t first, tried, n;
     bool is_witness;
+    uint64_t generation;
     size_t wanted; /* see peer_call.address */
 };
 /* The next address to try, beginning with the one that took the last connection. False: it is no

@@ -1,5 +1,7 @@
 #include "net/peer_route.h"
 
+#include "crypto/tls/tls.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,8 +59,14 @@ bool route_address_is_valid(const char *address) {
     return split_address(address, &host_len, &port);
 }
 
-void route_to_region(const char *region, const char *address, struct route *ret) {
-    (void)snprintf(ret->name, sizeof(ret->name), "%s", region);
+void route_to_region(const char *label, uint64_t generation, const char *address,
+                     struct route *ret) {
+    if (generation != 0) {
+        (void)snprintf(ret->name, sizeof(ret->name), "%" PRIu64 ".%s" TLS_SITE_SUFFIX, generation,
+                       label);
+    } else {
+        (void)snprintf(ret->name, sizeof(ret->name), "%s.redoubt", label);
+    }
     fill_address(address, ret);
 }
 
@@ -120,6 +128,7 @@ bool routes_to_node(struct routes *routes, uint64_t node, struct route *ret) {
     if (entry == NULL || routes->own_region[0] == '\0') {
         return false;
     }
-    (void)snprintf(ret->name, sizeof(ret->name), "%016" PRIx64 ".%s", node, routes->own_region);
+    (void)snprintf(ret->name, sizeof(ret->name), "%016" PRIx64 ".%s.redoubt", node,
+                   routes->own_region);
     return true;
 }

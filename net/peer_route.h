@@ -26,12 +26,11 @@ struct routes {
 };
 
 enum {
-    ROUTE_NAME = 16 + 1 + LIMIT_REGION_NAME + 1, /* "<node>.<region>" */
+    ROUTE_NAME = LIMIT_REGION_NAME + 64, /* the longest is that of a witness's generation */
     ROUTE_ADDRESS = LIMIT_ADDRESS + 1,
 };
 
-/* One way to the other side: the name that its certificate must have, without ".redoubt", and the
- * listener. */
+/* One way to the other side: the name that its certificate must have, and the listener. */
 struct route {
     char name[ROUTE_NAME];
     char host[ROUTE_ADDRESS]; /* IPv6 in brackets */
@@ -43,7 +42,8 @@ void routes_fini(struct routes *routes);
 /* "host:port" or "[v6]:port". */
 bool route_address_is_valid(const char *address);
 /* The address was looked at when it came. */
-void route_to_region(const char *region, const char *address, struct route *ret);
+void route_to_region(const char *label, uint64_t generation, const char *address,
+                     struct route *ret);
 
 /* False: the table is full, or it is no address; nothing changed. NULL forgets the node. */
 MUSTCHECK bool routes_set_node(struct routes *routes, uint64_t node, const char *address);

@@ -219,8 +219,8 @@ static bool transfer_set_headers(struct transfer *transfer, const char *content_
 static bool transfer_set_place(struct transfer *transfer, const struct resolved *addresses) {
     const struct route *route = &transfer->route;
     char line[ROUTE_NAME + ROUTE_ADDRESS + 64];
-    int len = snprintf(line, sizeof(line), "%s.redoubt:%u:%s:%u", route->name, route->port,
-                       route->host, route->port);
+    int len = snprintf(line, sizeof(line), "%s:%u:%s:%u", route->name, route->port, route->host,
+                       route->port);
 
     CHECK(len > 0 && (size_t)len < sizeof(line));
     curl_slist_free_all(transfer->connect_to);
@@ -235,7 +235,7 @@ bool transfer_set_route(struct transfer *transfer, const struct resolved *addres
                         const struct transfer_terms *terms) {
     char url[1024];
     uint64_t now_ms = world_mono_ms(world_system());
-    int len = snprintf(url, sizeof(url), "https://%s.redoubt:%u%s", transfer->route.name,
+    int len = snprintf(url, sizeof(url), "https://%s:%u%s", transfer->route.name,
                        transfer->route.port, transfer->call->path);
 
     if (len < 0 || (size_t)len >= sizeof(url) || now_ms >= transfer->deadline_ms) {

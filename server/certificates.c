@@ -4,6 +4,7 @@
 #include "base/metrics.h"
 #include "base/world.h"
 
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -122,7 +123,8 @@ enum errc certificates_open(struct certificates *certificates, const struct conf
     const struct tls_files files = certificates_peer_files(config);
     enum errc code;
 
-    *certificates = (struct certificates){.config = config};
+    *certificates = (struct certificates){.config = config,
+                                          .generation = tls_cert_generation(config->peer_cert)};
     read_stamps(config, certificates->read); /* first: what changes from now on is seen */
     memcpy(certificates->seen, certificates->read, sizeof(certificates->seen));
     code = tls_server_new_open(&files, &certificates->peer, err);
@@ -167,6 +169,12 @@ static bool reload_peer(struct certificates *certificates) {
         code = err_set(&err, ERR_INVALID_PARAMETER,
                        "the certificate is for region %s, but this node is in region %s",
                        name.region, config->region);
+    }
+    if (code == OK && name.generation != certificates->generation) {
+        code = err_set(&err, ERR_INVALID_PARAMETER,
+                       "the certificate is for another generation of this site. Create it with "
+                       "`redoubt region cert --generation %" PRIu64 "`",
+                       certificates->generation);
     }
     code = code == OK ? certificates_check_kind(config, &err) : code;
     code = code == OK ? check_life(config->peer_cert, &end_s, &err) : code;

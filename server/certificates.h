@@ -23,9 +23,10 @@ struct file_stamp {
 };
 
 struct certificates {
-    const struct config *config;                /* borrowed */
-    struct tls_context *api;                    /* owned; NULL: the API is plain */
-    struct tls_context *peer;                   /* owned */
+    const struct config *config; /* borrowed */
+    struct tls_context *api;     /* owned; NULL: the API is plain */
+    struct tls_context *peer;    /* owned */
+    uint64_t generation;         /* a new certificate between nodes must have it too */
     struct file_stamp read[CERTIFICATES_FILES]; /* when the listeners last read them */
     struct file_stamp seen[CERTIFICATES_FILES]; /* at the last look */
 };

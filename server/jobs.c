@@ -60,7 +60,7 @@ void jobs_start(struct parts *parts) {
         [JOB_IDENTITY_KEEPER] = {identity_keeper_job, service},
         [JOB_KEY_COPIES] = {key_copies_job, service},
         [JOB_KEY_EXCHANGE] = {key_syncer_job, service},
-        [JOB_LINK_PROBES] = {link_probes_job, NULL},
+        [JOB_LINK_PROBES] = {link_probes_job, service},
         [JOB_OWN_KEY_USES] = {own_key_uses_job, service},
         [JOB_PEER_KEY_USES] = {peer_key_uses_job, service},
         [JOB_RECOVERY] = {recovery_keeper_job, service},

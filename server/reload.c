@@ -188,8 +188,10 @@ void reload_follow(struct parts *parts, bool reads_files) {
     const uint64_t digest = digest_of(&stored);
     const bool is_new = is_read && digest != parts->following.digest;
     const bool has_tried = renewal_collect(&parts->renewal);
+    const bool is_first = is_read && (parts->service.own_reasons & REASON(UNCONFIGURED)) != 0;
 
-    if (!reads_files && !is_new && !has_tried && !renewal_wants_look(&parts->renewal)) {
+    if (!reads_files && !is_new && !is_first && !has_tried &&
+        !renewal_wants_look(&parts->renewal)) {
         return;
     }
     if (is_new) {
@@ -208,6 +210,11 @@ void reload_follow(struct parts *parts, bool reads_files) {
     }
     if (is_read || parts->service.is_witness) {
         renewal_look(&parts->renewal, &parts->service, parts->config);
+    }
+    /* A balancer must not send clients to a node whose certificate they would refuse. If no node
+     * signs, the node serves the clients that call it by its own name. */
+    if (is_first && (!parts->renewal.lacks_names || parts->renewal.is_failing)) {
+        parts->service.own_reasons &= ~REASON(UNCONFIGURED);
     }
     settings_report_publish(parts, &stored);
 }

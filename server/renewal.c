@@ -27,6 +27,7 @@ enum {
 struct attempt {
     struct renewal *renewal;
     const json_t *request;
+    bool has_expired; /* no listener accepts the node's certificate any more */
     json_t *response; /* owned; NULL until a node has signed */
 };
 
@@ -36,9 +37,10 @@ static void ask(struct attempt *attempt, const char *label, const char *address)
     struct join_call call = {.address = address,
                              .region = label,
                              .ca_path = renewal->config->peer_ca,
-                             .cert_path = renewal->config->peer_cert,
-                             .key_path = renewal->config->peer_key,
-                             .path = "/v1/certificates/renew",
+                             .cert_path = attempt->has_expired ? NULL : renewal->config->peer_cert,
+                             .key_path = attempt->has_expired ? NULL : renewal->config->peer_key,
+                             .path = attempt->has_expired ? "/v1/certificates/revive"
+                                                          : "/v1/certificates/renew",
                              .timeout_ms = CALL_MS,
                              .is_cancelled = &renewal->is_cancelled};
     struct err why;
@@ -90,6 +92,7 @@ static void sign_here(struct attempt *attempt, const struct tls_name *name) {
                                     .ca_key_path = renewal->config->peer_ca_key,
                                     .region = renewal->config->region,
                                     .node = name->node,
+                                    .generation = name->generation,
                                     .hosts =
                                         renewal->kind == CERTIFICATE_API ? renewal->hosts : NULL};
     AUTO(buf_fini) struct buf pem;
@@ -102,26 +105,33 @@ static void sign_here(struct attempt *attempt, const struct tls_name *name) {
 }
 
 static void obtain(struct renewal *renewal, const struct tls_renewal *order,
-                   const struct tls_name *name) {
+                   const struct tls_facts *facts) {
     AUTO(json_text_release)
     json_t *request =
         MEMBERS("certificate", (const char *)order->certificate.data, "request",
                 (const char *)order->request.data, "proof", (const char *)order->proof.data,
                 "hosts", renewal->kind == CERTIFICATE_API ? renewal->hosts : "");
-    struct attempt attempt = {.renewal = renewal, .request = request};
+    struct attempt attempt = {.renewal = renewal,
+                              .request = request,
+                              .has_expired = renewal->kind == CERTIFICATE_PEER &&
+                                             facts->ends_s <= world_wall_ms(world_system()) / 1000};
     struct node_status status;
 
     (void)err_set(&renewal->outcome, ERR_RESOURCE_NOT_FOUND,
                   "no node has the authority's key: set [peer] ca_key on one of them");
     node_status(renewal->service->node, &status);
-    if (renewal->config->peer_ca_key[0] != '\0' && status.leader != 0 &&
+    /* A node without a leader may have been removed. With an expired certificate it cannot find
+     * out, and its region may need the new one to elect a leader at all. */
+    if (renewal->config->peer_ca_key[0] != '\0' && (status.leader != 0 || attempt.has_expired) &&
         node_status_member(&status, status.id) != NULL) {
-        sign_here(&attempt, name);
+        sign_here(&attempt, &facts->name);
     }
     if (!renewal->config->is_witness) {
         ask_own_region(&attempt);
     }
-    ask_other_regions(&attempt);
+    if (!attempt.has_expired) {
+        ask_other_regions(&attempt);
+    }
     if (attempt.response != NULL) {
         renewal->outcome.code = renewed_files_store(
             renewal->config, renewal->kind, member_text(attempt.response, "certificate"),
@@ -138,7 +148,7 @@ static void run(void *arg) {
 
     if (tls_renewal_begin(&files, &order, &renewal->outcome) == OK &&
         tls_facts_read(&files, &facts, &renewal->outcome) == OK) {
-        obtain(renewal, &order, &facts.name);
+        obtain(renewal, &order, &facts);
     }
     atomic_store(&renewal->is_done, true);
 }
@@ -156,8 +166,8 @@ static bool lacks_names(struct renewal *renewal, const struct config *config,
            tls_facts_read(&files, &configured, NULL) == OK ? configured.hosts : in_use->hosts,
            sizeof(renewal->hosts));
     (void)tls_hosts_add(renewal->hosts, config->tls_names);
-    return !tls_hosts_cover(in_use->hosts, renewal->hosts) ||
-           !tls_hosts_cover(renewal->hosts, in_use->hosts);
+    renewal->lacks_names = !tls_hosts_cover(in_use->hosts, renewal->hosts);
+    return renewal->lacks_names || !tls_hosts_cover(renewal->hosts, in_use->hosts);
 }
 
 /* A certificate that ends with its authority cannot be made to last longer. */
@@ -187,9 +197,11 @@ void renewal_look(struct renewal *renewal, const struct service *service,
     if (renewal->config != NULL) {
         return;
     }
+    renewal->lacks_names = false;
+    const bool is_api_due = config->renews && is_due(renewal, config, CERTIFICATE_API);
     const bool is_peer_due = config->renews && is_due(renewal, config, CERTIFICATE_PEER);
 
-    if (!is_peer_due && !(config->renews && is_due(renewal, config, CERTIFICATE_API))) {
+    if (!is_peer_due && !is_api_due) {
         set_failing(renewal, false);
         renewal_hurry(renewal);
         return;

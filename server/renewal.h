@@ -14,6 +14,7 @@
 /* A zeroed struct is idle. It must not move while an attempt runs. */
 struct renewal {
     bool is_failing;
+    bool lacks_names;           /* the API's certificate lacks a name that a renewal would add */
     uint64_t next_ms, pause_ms; /* no attempt begins before `next_ms` */
 
     /* The thread uses the following members while `config` is set. */

@@ -2,6 +2,7 @@
 
 #include "api/http/http_log.h"
 #include "api/invitations.h"
+#include "api/serving/verdict.h"
 #include "base/folder.h"
 #include "base/log.h"
 #include "base/print.h"
@@ -15,6 +16,7 @@
 #include "server/duplicates.h"
 #include "server/node/node_rebuild.h"
 #include "server/reload.h"
+#include "server/replacement.h"
 #include "server/subsystems.h"
 #include "server/test_start.h"
 #include "server/watchdog.h"
@@ -24,10 +26,14 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
-enum { LOOK_TICKS = 5 }; /* seconds between two looks at the members and the certificates */
+enum {
+    LOOK_TICKS = 5, /* seconds between two looks at the members and the certificates */
+    HASTE =
+        20, /* a node that is not ready because of its settings checks them so much more often */
+};
 
 /* For the day on which the store is lost (redoubt node rebuild). Returns whether it is today. */
-static bool keep_members(const struct parts *parts) {
+static bool keep_members(struct parts *parts) {
     struct node_status status;
     struct err err;
 
@@ -35,13 +41,14 @@ static bool keep_members(const struct parts *parts) {
     if (members_file_write(parts->config->data, &status, &err) != OK) {
         LOG_WARN("server.members_file", F_STR("error", err.message));
     }
+    replacement_forget_members(parts, &status);
     return status.may_rebuild;
 }
 
 /* Until a signal that ends the server, or the node has to be rebuilt: REBUILD. */
 enum { REBUILD = 0 };
 static int wait_for_end(struct parts *parts) {
-    const struct timespec patience = {.tv_sec = 1};
+    const struct timespec second = {.tv_sec = 1}, moment = {.tv_nsec = 1000 * 1000 * 1000 / HASTE};
     sigset_t signals;
     int number = 0;
 
@@ -50,10 +57,14 @@ static int wait_for_end(struct parts *parts) {
           sigaddset(&signals, SIGUSR2) == 0);
     (void)keep_members(parts);
     reload_follow(parts, true);
-    for (unsigned tick = 1;; tick++) {
-        const bool looks = tick % LOOK_TICKS == 0;
+    for (unsigned moments = 0;;) {
+        const bool hurries = (parts->service.own_reasons & REASON(UNCONFIGURED)) != 0;
 
-        number = sigtimedwait(&signals, NULL, &patience);
+        moments += hurries ? 1 : HASTE;
+        const bool looks = moments >= LOOK_TICKS * HASTE;
+
+        moments = looks ? 0 : moments;
+        number = sigtimedwait(&signals, NULL, hurries ? &moment : &second);
         if (number < 0) {
             CHECK(errno == EAGAIN || errno == EINTR);
             if (looks && keep_members(parts)) {
@@ -98,8 +109,9 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
 
     subsystems_init(&parts, config, faults, test != NULL ? test->controls : NULL, root_key_cache);
     parts.opened_store = test != NULL ? &test->store : NULL;
-    n = subsystems_start(&parts, &code, &err);
-    if (code != OK && !parts.is_copy && stored_settings_are_used(config)) {
+    code = replacement_check_start(&parts, &err);
+    n = code == OK ? subsystems_start(&parts, &code, &err) : 0;
+    if (code != OK && !parts.is_copy && !parts.is_replaced && stored_settings_are_used(config)) {
         /* A stored setting must not keep a node down. The running node tries each one again. */
         LOG_WARN("server.stored_settings_skipped", F_STR("error", err.message));
         subsystems_stop(&parts, n);
@@ -136,8 +148,12 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
         node_install(config, fetched);
         installer_free(fetched);
     }
-    if (parts.is_copy) {
-        LOG_ERROR("server.start_failed", F_STR("error", DUPLICATE_REFUSAL));
+    if (parts.is_replaced) {
+        replacement_record(&parts, &err);
+    }
+    if (parts.is_copy || parts.is_replaced) {
+        LOG_ERROR("server.start_failed",
+                  F_STR("error", parts.is_copy ? DUPLICATE_REFUSAL : err.message));
         *ret_status = EXIT_FAILURE;
         return false;
     }

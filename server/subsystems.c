@@ -43,6 +43,7 @@
 #include "server/duplicates.h"
 #include "server/live_parts.h"
 #include "server/other_regions.h"
+#include "server/replacement.h"
 #include "server/rotations.h"
 #include "server/web_identities.h"
 #include "storage/checkpoint/checkpoint.h"
@@ -205,9 +206,13 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     }
     code = administrators_open(service, err);
     code = code == OK ? duplicates_check_start(parts, err) : code;
-    return code == OK
-               ? other_regions_open(service, parts->config, &parts->runner, &parts->others, err)
-               : code;
+    if (code == OK) {
+        code = other_regions_open(service, parts->config, &parts->runner, &parts->others, err);
+    }
+    if (code == OK) {
+        peer_client_on_replacement(service->peers, replacement_note, parts);
+    }
+    return code;
 }
 
 /* Also frees objects that later subsystems created. They cannot be freed earlier, because HTTP
@@ -404,6 +409,7 @@ static enum errc run_node(struct parts *parts, struct err *err) {
         .listen = given(config->raft_listen),
         .address = address,
         .tls = *live_settings_peer_files(&parts->live),
+        .dropped = &parts->service.dropped,
         .peers = parts->service.peers,
         .installer = parts->installer,
         .faults = parts->service.faults,
@@ -581,6 +587,8 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .data = config->data,
                     .world = world_system(),
                     .identity_home = given(config->identity_home),
+                    .own_reasons =
+                        REASON_IF(UNCONFIGURED, config->api_cert[0] != '\0' && test == NULL),
                     .faults = faults,
                     .test = test,
                     .dev_socket = faults != NULL ? getenv(FAULT_SOCKET_VARIABLE) : NULL,

@@ -53,7 +53,11 @@ struct parts {
     /* A test node's store that is already open. The server takes it. Either pointer may be NULL. */
     struct engine **opened_store;
     atomic_bool is_copy; /* the server must end; see duplicates.h */
-    bool is_configured;  /* all files that the configuration names were read */
+    /* These three members belong to replacement.h. */
+    atomic_bool is_replaced;
+    uint64_t replaced_by;
+    bool is_salvaged;
+    bool is_configured; /* all files that the configuration names were read */
 };
 
 /* Borrows the last four arguments. `faults` and `test` may be NULL. `parts` must not move

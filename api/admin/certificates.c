@@ -46,6 +46,7 @@ static enum errc sign(struct task *task) {
                                     .region = task->peer_region,
                                     .node = name->node,
                                     .is_witness = name->is_witness,
+                                    .generation = name->generation,
                                     .hosts = name->region[0] == '\0' ? in->hosts : NULL};
     AUTO(buf_fini) struct buf pem;
     struct err why = {.message = "the setting [peer] ca_key was removed"};
@@ -141,18 +142,23 @@ static enum errc renew(struct task *task) {
     if (name->region[0] == '\0'
             ? is_from_witness(task)
             : strcmp(name->region, task->peer_region) != 0 || name->node != task->peer_node ||
-                  name->is_witness != is_from_witness(task)) {
+                  name->is_witness != is_from_witness(task) ||
+                  name->generation != task->peer_generation) {
         return err_set(task->err, ERR_ACCESS_DENIED, "A node can renew only its own certificates.");
     }
     code = name->region[0] == '\0' ? check_hosts(task, &renewal->former) : OK;
     return code == OK ? check_member(task) : code;
 }
 
-/* Most nodes have no key, and are asked all the same. That leaves no record. */
-static enum errc check_renewal(struct task *task) {
+static void record_caller(struct task *task) {
     task->record.identity = arena_printf(
         task->arena, "{\"type\":\"Node\",\"principalId\":\"%016" PRIx64 "\",\"region\":\"%s\"}",
         task->peer_node, task->peer_region);
+}
+
+/* Most nodes have no key, and are asked all the same. That leaves no record. */
+static enum errc check_renewal(struct task *task) {
+    record_caller(task);
     if (task->service->peer_ca_key == NULL) {
         task->record.is_quiet = task->record.is_skipped = true;
         return err_set(task->err, ERR_RESOURCE_NOT_FOUND, "This node signs no certificates.");
@@ -169,4 +175,46 @@ const struct op op_admin_renew_certificate = {
     .admin.site = RUNS_HERE,
     .admin.check = check_renewal,
     .admin.run = renew,
+};
+
+/* A node cannot open a connection with an expired certificate, so it proves in the request that it
+ * has that certificate's key. Anybody can call, so a refusal is neither audited nor logged. The
+ * region may have no leader, and this node's own list of members has to do. */
+static enum errc revive(struct task *task) {
+    const struct service *service = task->service;
+    const struct in *in = task->in;
+    struct renewal *renewal = task_work_new(task, sizeof(*renewal), renewal_fini);
+
+    if (renewal == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    const struct tls_name *name = &renewal->former.name;
+    const enum errc code = tls_renewal_verify(service->peer_ca, in->certificate, in->request,
+                                              in->proof, &renewal->former, task->err);
+    if (code != OK || strcmp(name->region, service->region) != 0 || name->is_witness ||
+        name->generation != service->generation ||
+        renewal->former.ends_s > world_wall_ms(world_system()) / 1000 ||
+        node_status_member(task_status(task), name->node) == NULL) {
+        task->record.is_quiet = task->record.is_skipped = true;
+        return err_set(
+            task->err, ERR_ACCESS_DENIED,
+            "Only a member of %s whose certificate has expired gets a new one in this way.",
+            service->region);
+    }
+    task->peer_region = service->region;
+    task->peer_node = name->node;
+    record_caller(task);
+    return sign(task);
+}
+
+const struct op op_admin_revive_certificate = {
+    ADMIN_OP(WRITE, "ReviveCertificate", "POST /v1/certificates/revive", VIA_PEER),
+    .summary = "Sign the successor of a member's expired certificate, if this node has the "
+               "authority's key",
+    .in = &in_shape,
+    .out = &out_shape,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.check = check_renewal,
+    .admin.run = revive,
 };

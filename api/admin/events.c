@@ -2,15 +2,20 @@
  *
  * Each node stores the audit records of its own requests. The node that receives a search therefore
  * queries the other nodes too, and merges their results. Each page has a time limit of a few
- * seconds, so a page can be empty and still have a `next` cursor. */
+ * seconds, so a page can be empty and still have a `next` cursor.
+ *
+ * Each member of a failover group records the reads that it answers. A caller at the socket can
+ * name such a member in `region`. A caller who signs must sign for that member, so that its
+ * policies are evaluated for that region. */
 #include "api/admin/admin.h"
 #include "audit/events_merge.h"
 #include "audit/events_scan.h"
+#include "replication/groups/doubt.h"
 
 #include <stdio.h>
 #include <string.h>
 
-enum { SCAN_MS = 3000, NODE_MS = 2 * SCAN_MS };
+enum { SCAN_MS = 3000, NODE_MS = 2 * SCAN_MS, MEMBER_MS = 4 * SCAN_MS };
 
 /* A node sends this in `how` to show that it accepts cursors that are positions in the audit file.
  * Former releases accept only timestamps as cursors. */
@@ -24,7 +29,7 @@ enum { SCAN_MS = 3000, NODE_MS = 2 * SCAN_MS };
     IN_TEXT(X, event, F_NONE, 63)                                                                  \
     IN_TEXT(X, error, F_NONE, 63)                                                                  \
     IN_TEXT(X, request_id, F_NONE, 63)                                                             \
-    IN_SECRET(X, F_NONE) IN_AFTER(X) IN_HOW(X, F_LOCAL)
+    IN_SECRET(X, F_NONE) IN_AFTER(X) IN_HOW(X, F_LOCAL) IN_REGION(X, F_LOCAL)
 OP_IN(IN)
 
 struct search {
@@ -160,18 +165,18 @@ static enum errc check_time(struct task *task, const char *member, const char *t
                    member);
 }
 
-static enum errc lookup_events(struct task *task) {
+static enum errc search_region(struct task *task) {
     const struct in *in = task->in;
     const struct node_status *status = task_status(task);
-    struct search *search = task_work_new(task, sizeof(*search), search_fini);
+    struct search *search = task->work;
     uint64_t nodes[LIMIT_PEERS + 1] = {status->id};
     size_t n_nodes = 1;
 
     if (task->service->audit_file == NULL && (task->via == VIA_NODE || status->n_members <= 1)) {
         return err_set(task->err, ERR_INVALID_REQUEST, "This node " NO_FILE ".");
     }
-    if (search == NULL || task->via == VIA_NODE) {
-        return search == NULL ? ERR_NO_MEMORY : scan_own_trail(task);
+    if (task->via == VIA_NODE) {
+        return scan_own_trail(task);
     }
     if (check_time(task, "since", in->since) != OK || check_time(task, "until", in->until) != OK) {
         return ERR_INVALID_PARAMETER;
@@ -193,10 +198,73 @@ static enum errc lookup_events(struct task *task) {
                          search->own != NULL ? scan_own_trail : merge_parts);
 }
 
+static enum errc list_members(const struct task *task, char members[REGION_LIST]) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(task->view, &groups);
+
+    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
+        const Redoubt__GroupConfig *config = groups->items[i]->config;
+
+        for (size_t k = 0; !groups->items[i]->is_leaving && k < config->n_members; k++) {
+            if (strcmp(config->members[k]->region, task->service->region) != 0) {
+                region_list_add(members, REGION_LIST, config->members[k]->region);
+            }
+        }
+    }
+    return code;
+}
+
+static enum errc member_answered(struct task *task) {
+    struct search *search = task->work;
+    char reason[EVENTS_WHY];
+
+    search->page = task->out;
+    if (task_call_read(task->call, &events_page_json, search->page)) {
+        return OK;
+    }
+    return err_set(task->err, ERR_INVALID_REQUEST, "%s",
+                   task->call->code != OK ? "it does not answer"
+                   : task->call->status == 404
+                       ? "it runs an older release, so search on one of its nodes"
+                   : admin_text_read(&task->call->response, "reason", reason, sizeof(reason))
+                       ? reason
+                       : "it has refused the search");
+}
+
+static enum errc lookup_events(struct task *task) {
+    struct in in = *(const struct in *)task->in;
+    const char *other = task->via == VIA_PEER ? task->peer_region : in.region;
+    const struct task_call spec = {
+        .region = other, .op = &op_admin_lookup_events, .in = &in, .timeout_ms = MEMBER_MS};
+    struct events_page *page = task->out;
+
+    if (task_work_new(task, sizeof(struct search), search_fini) == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (task->via == VIA_NODE) {
+        return search_region(task);
+    }
+    /* The trail must stay searchable on a node whose store is damaged. */
+    if (list_members(task, page->other_members) == OK && page->other_members[0] != '\0') {
+        (void)snprintf(page->region, sizeof(page->region), "%s", task->service->region);
+    }
+    if (other[0] == '\0' || strcmp(other, task->service->region) == 0) {
+        return search_region(task);
+    }
+    if (!region_list_has(page->other_members, other)) {
+        return err_set(task->err, ERR_ACCESS_DENIED, "%s and %s share no failover group.", other,
+                       task->service->region);
+    }
+    in.region = NULL;
+    return task->via == VIA_PEER ? search_region(task) : task_call(task, &spec, member_answered);
+}
+
 const struct op op_admin_lookup_events = {
-    ADMIN_OP(READ, "LookupEvents", "POST /v1/audit/events", FOR_ADMINISTRATORS),
-    .summary = "Search the region's audit trail, newest records first. Set `error` to `any` to "
-               "find every refused request. `missing` names each node whose records are left out",
+    ADMIN_OP(READ, "LookupEvents", "POST /v1/audit/events", FOR_ADMINISTRATORS | VIA_PEER),
+    .summary =
+        "Search the region's audit trail, newest records first. Set `error` to `any` to "
+        "find every refused request. `missing` names each node whose records are left out, and "
+        "`other_members` names the regions that share a failover group with this one",
     .in = &in_shape,
     .admin.report = &events_page_json,
     .admin.site = RUNS_HERE,

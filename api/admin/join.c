@@ -170,7 +170,8 @@ static enum errc sign_certificate(struct task *task) {
     const struct tls_order order = {.ca_cert_path = service->peer_ca,
                                     .ca_key_path = service->peer_ca_key,
                                     .region = service->region,
-                                    .node = admin_id(in->id)};
+                                    .node = admin_id(in->id),
+                                    .generation = service->generation};
     struct buf pem;
     struct err cause;
 

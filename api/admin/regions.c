@@ -5,6 +5,7 @@
 #include "api/admin/admin.h"
 #include "api/identity_home.h"
 #include "api/invitations.h"
+#include "crypto/tls/tls.h"
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
 #include "replication/region_ties.h"
@@ -13,9 +14,15 @@
 #include <string.h>
 
 /* `how` is "isolated" or "trusted". If it is omitted, an existing peer keeps its setting. */
-#define ONE_IN(X)       IN_REGION(X, F_REQ)
-#define PAGE_IN(X)      ONE_IN(X) IN_AFTER(X)
-#define ADD_IN(X)       ONE_IN(X) IN_TEXT(X, addresses, F_REQ, LIMIT_PEER_ADDRESSES) IN_HOW(X, F_NONE)
+#define ONE_IN(X)        IN_REGION(X, F_REQ)
+#define PAGE_IN(X)       ONE_IN(X) IN_AFTER(X)
+/* `generation` is that of a site that has replaced a lost one. Without it, the peer keeps its own.
+ */
+#define IN_GENERATION(X) X(INT, generation, "generation", F_NONE, 0, TLS_GENERATION_MAX, NULL)
+#define ADD_IN(X)                                                                                  \
+    ONE_IN(X)                                                                                      \
+    IN_TEXT(X, addresses, F_REQ, LIMIT_PEER_ADDRESSES)                                             \
+    IN_HOW(X, F_NONE) IN_GENERATION(X) OP_PLAIN(X, BOOL, invited, "invited")
 /* `principal` is the calling peer region. A follower sets it when it forwards the request. */
 #define INTRODUCE_IN(X) ADD_IN(X) IN_TEXT(X, principal, F_LOCAL, LIMIT_REGION_NAME)
 #define IN(X)           INTRODUCE_IN(X) IN_AFTER(X)
@@ -30,10 +37,12 @@ OP_IN_SUBSET(introduce, INTRODUCE_IN)
     OUT_MEMBER(X, STR, addresses)                                                                  \
     OUT_MEMBER(X, BOOL, added)                                                                     \
     OUT_MEMBER(X, BOOL, paused)                                                                    \
-    OUT_MEMBER(X, BOOL, removed) OUT_MEMBER(X, BOOL, isolated) OUT_MEMBER(X, BOOL, witness)
+    OUT_MEMBER(X, BOOL, removed)                                                                   \
+    OUT_MEMBER(X, BOOL, isolated) OUT_MEMBER(X, BOOL, witness) OUT_MEMBER(X, INT, generation)
 OP_PART(ROW)
 
-#define LIST_OUT(X) OUT_MEMBER(X, STR, region) OUT_LIST(X, regions, part_shape)
+#define LIST_OUT(X)                                                                                \
+    OUT_MEMBER(X, STR, region) OUT_LIST(X, regions, part_shape) OUT_MEMBER(X, STR, identity_home)
 #define TIES_OUT(X)                                                                                \
     OUT_MEMBER(X, INT, links)                                                                      \
     OUT_MEMBER(X, INT, replicas) OUT_MEMBER(X, INT, notices) OUT_MEMBER(X, STR, next)
@@ -113,7 +122,9 @@ static void list_region(void *arg, const struct peer_region *region) {
             .paused = op_bool(region->is_paused),
             .removed = op_bool(region->is_removed),
             .isolated = {.present = region->is_isolated, .value = true},
-            .witness = {.present = region->is_witness, .value = true}};
+            .witness = {.present = region->is_witness, .value = true},
+            .generation = {.present = region->generation != 0,
+                           .value = (int64_t)region->generation}};
     }
 }
 
@@ -122,7 +133,14 @@ static enum errc list_regions(struct task *task) {
     size_t room = LIMIT_PEERS; /* spare room, in case regions are added after the count */
 
     peer_regions_each(task->service->regions, count_region, &room);
-    const enum errc code = admin_list_new(task, &out->regions, &part_shape, room);
+    struct identity_home home;
+    enum errc code = admin_list_new(task, &out->regions, &part_shape, room);
+
+    code = code == OK ? identity_home_find(task->service, &home) : code;
+    if (code == OK && task->service->identity_home != NULL) {
+        out->identity_home =
+            home.region[0] != '\0' ? arena_strdup(task->arena, home.region) : task->service->region;
+    }
     if (code == OK) {
         task->work = &room;
         peer_regions_each(task->service->regions, list_region, task);
@@ -192,6 +210,13 @@ static enum errc propose_addresses(struct task *task) {
     if (code == OK && cloud_address_read(in->addresses, &address, &ignored) == OK &&
         address.is_without_policies) {
         code = task_require_level(task, LEVEL_OF_POLICY_CHOICE, "policies=no");
+    }
+    if (task_status(task)->level >= LEVEL_OF_GENERATIONS) {
+        const uint64_t known = peer_regions_generation(task->service->regions, in->region);
+
+        peer.generation = in->generation.value != 0 ? (uint64_t)in->generation.value : known;
+        peer.has_generation = peer.generation != 0;
+        peer.has_invited = peer.invited = in->invited.value;
     }
     peer.addresses = op_lend(in->addresses);
     peer.has_isolated = in->how[0] != '\0' && task_status(task)->level >= LEVEL_OF_PEER_MARKS;
@@ -317,10 +342,12 @@ const struct op op_admin_add_region = {
 
 /* `redoubt invite` announces a new region to the peers that share its identities. Although the
  * calling region is fully trusted, it may only add a Redoubt region under an unused name. It cannot
- * change an existing peer or undo a removal. It may move a witness, which gets only sealed items.
- */
+ * change an existing peer or undo a removal. It may move a witness, which gets only sealed items,
+ * and a site to a later generation, whose certificate only the authority can sign. */
 static enum errc introduce_region(struct task *task) {
     const struct in *in = task->in;
+    struct peer_regions *regions = task->service->regions;
+    const uint64_t known = peer_regions_generation(regions, in->region);
     Redoubt__Peer *record = NULL;
     enum errc code = check_addition(task);
 
@@ -328,9 +355,16 @@ static enum errc introduce_region(struct task *task) {
         return err_set(task->err, ERR_ACCESS_DENIED, "Another region cannot add an aws: peer.");
     }
     code = code == OK ? read_record(task, &record) : code;
-    if (code != OK || (record == NULL && !peer_regions_know(task->service->regions, in->region)) ||
-        peer_regions_have_witness(task->service->regions, in->region)) {
-        return code == OK ? propose_addresses(task) : code;
+    if (code != OK || (uint64_t)in->generation.value < known) {
+        return code; /* the caller has not heard of the latest replacement yet */
+    }
+    if ((record == NULL && !peer_regions_know(regions, in->region)) ||
+        peer_regions_have_witness(regions, in->region) ||
+        ((uint64_t)in->generation.value > known && peer_regions_trust(regions, in->region))) {
+        return propose_addresses(task);
+    }
+    if (known != 0 && peer_regions_trust(regions, in->region)) {
+        return OK;
     }
     if (record != NULL && record->addresses != NULL &&
         strcmp(record->addresses, in->addresses) == 0 && record->isolated == asks_isolation(in)) {
@@ -352,6 +386,13 @@ static enum errc check_introducer(struct task *task) {
             task->err, ERR_ACCESS_DENIED,
             "This region does not share identities, so other regions cannot add peers to it.");
     }
+    if (task->via == VIA_PEER && peer_regions_have_witness(task->service->regions, in->principal) &&
+        (strcmp(in->region, in->principal) != 0 || in->how[0] != '\0' ||
+         (uint64_t)in->generation.value != task->peer_generation)) {
+        task->record.is_skipped = true;
+        return err_set(task->err, ERR_ACCESS_DENIED, "A witness can introduce only itself.");
+    }
+    in->invited = op_bool(true);
     task->record.identity =
         arena_printf(task->arena, "{\"type\":\"Region\",\"principalId\":\"%s\"}", in->principal);
     return op_done(task->context);
@@ -359,7 +400,7 @@ static enum errc check_introducer(struct task *task) {
 
 const struct op op_admin_introduce_region = {
     ADMIN_OP(WRITE, "IntroduceRegion", "POST /v1/regions/introduce", FOR_PEERS),
-    .summary = "Add a new region that a trusted peer has invited",
+    .summary = "Add a region, or the replacement of a lost site, that a trusted peer has invited",
     .in = &introduce_shape,
     .admin.check = check_introducer,
     .admin.run = introduce_region,

@@ -482,6 +482,7 @@ static void connection_handshake_done(struct connection *connection) {
     /* Elsewhere a certificate makes nobody a region, whatever it says and whoever signed it. */
     if (options->need_peer_region) {
         connection->peer_node = tls_peer_node(session);
+        connection->peer_generation = tls_peer_generation(session);
         connection->is_peer_witness = tls_peer_is_witness(session);
         if (!tls_peer_region(session, connection->peer_region, sizeof(connection->peer_region))) {
             connection->peer_region[0] = '\0';

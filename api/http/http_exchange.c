@@ -20,7 +20,7 @@ struct exchange {
     struct http_request request;
     char remote[REMOTE_TEXT];
     char peer_region[LIMIT_REGION_NAME + 1];
-    uint64_t peer_node;
+    uint64_t peer_node, peer_generation;
     bool is_peer_witness;
     bool is_encrypted;
     bool is_last; /* the connection ends after the answer */
@@ -45,6 +45,7 @@ struct exchange *exchange_new(struct connection *connection) {
     memcpy(exchange->remote, connection->remote, sizeof(exchange->remote));
     memcpy(exchange->peer_region, connection->peer_region, sizeof(exchange->peer_region));
     exchange->peer_node = connection->peer_node;
+    exchange->peer_generation = connection->peer_generation;
     exchange->is_peer_witness = connection->is_peer_witness;
     exchange->is_encrypted = connection->listener->options.tls != NULL;
     exchange->is_last = connection->is_anonymous;
@@ -105,6 +106,10 @@ const char *exchange_peer_region(const struct exchange *exchange) {
 
 bool exchange_peer_is_witness(const struct exchange *exchange) {
     return exchange->is_peer_witness;
+}
+
+uint64_t exchange_peer_generation(const struct exchange *exchange) {
+    return exchange->peer_generation;
 }
 
 uint64_t exchange_peer_node(const struct exchange *exchange) {

@@ -173,7 +173,7 @@ struct connection {
     int64_t opened_ms;        /* on the monotonic clock */
     char remote[REMOTE_TEXT];
     char peer_region[LIMIT_REGION_NAME + 1];
-    uint64_t peer_node;
+    uint64_t peer_node, peer_generation;
     bool is_peer_witness;
     bool is_anonymous; /* counted as such */
 };

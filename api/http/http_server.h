@@ -101,6 +101,7 @@ const char *exchange_peer_region(const struct exchange *exchange);
 bool exchange_peer_is_witness(const struct exchange *exchange);
 /* The node that it names; 0: none. */
 uint64_t exchange_peer_node(const struct exchange *exchange);
+uint64_t exchange_peer_generation(const struct exchange *exchange);
 /* Text of the client's address; "uid N" of who is at the other end of a local socket. */
 const char *exchange_remote(const struct exchange *exchange);
 /* The same address without its port, "" of a local socket. Appends nothing that does not fit. */

@@ -8,8 +8,10 @@
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/duplicate_endpoint.h"
+#include "api/peer/introductions.h"
 #include "api/peer/key_changes.h"
 #include "api/peer/key_use_endpoint.h"
+#include "api/peer/ping_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
@@ -23,7 +25,6 @@
 #include "api/serving/recovery.h"
 #include "api/serving/vitals.h"
 #include "api/status/link_probes.h"
-#include "api/status/overview_checks.h"
 #include "base/bytes.h"
 #include "crypto/tls/tls.h"
 #include "replication/compare.h"
@@ -85,15 +86,6 @@ static void region_handle(struct exchange *exchange, const struct service *servi
     response_send_text(exchange, 200, service->region);
 }
 
-/* --- POST /v1/ping and /v1/ping/retry --- */
-
-static void ping_handle(struct exchange *exchange, const struct service *service) {
-    const bool is_retry = exchange_request(exchange)->path_len == strlen(LINK_RETRY_PATH);
-
-    overview_note_probe(service, exchange_peer_region(exchange), is_retry);
-    region_handle(exchange, service);
-}
-
 /* --- POST /v1/root --- */
 
 /* Responds with one byte: 1 if this node has the region's root key, and 0 if it is sealed. */
@@ -125,8 +117,10 @@ enum { WITNESS_BOTH_WAYS = PEER_WITNESS | PEER_TO_WITNESS };
 const struct peer_path peer_paths[] = {
     {"POST", "/v1/forward", PEER_REGIONS | PEER_NODES, .handle = forward_handle},
     {"GET", PEER_REGION_PATH, PEER_REGIONS | PEER_TO_WITNESS, .handle = region_handle},
-    {"POST", LINK_PROBE_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = ping_handle},
-    {"POST", LINK_RETRY_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = ping_handle},
+    {"POST", LINK_PROBE_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS | PEER_SUCCESSOR,
+     .handle = ping_handle},
+    {"POST", LINK_RETRY_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS | PEER_SUCCESSOR,
+     .handle = ping_handle},
     {"POST", PEER_VITALS_PATH, PEER_REGIONS | PEER_NODES | WITNESS_BOTH_WAYS,
      .handle = vitals_handle},
     {"POST", DUPLICATE_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS, .handle = duplicate_handle},
@@ -156,9 +150,11 @@ const struct peer_path peer_paths[] = {
     {"POST", WITNESS_SETTINGS_PATH, PEER_WITNESS, .handle = witness_settings_handle},
     {"POST", "/v1/certificates/renew", PEER_NODES | PEER_REGIONS | PEER_WITNESS,
      .op = &op_admin_renew_certificate},
+    {"POST", "/v1/certificates/revive", PEER_ANYBODY, .op = &op_admin_revive_certificate},
+    {"POST", "/v1/audit/events", PEER_TRUSTED, .op = &op_admin_lookup_events},
     {"POST", "/v1/console/redeem", PEER_TRUSTED, .op = &op_admin_redeem_console_link},
     {"POST", "/v1/endpoints", PEER_TRUSTED, .op = &op_admin_list_endpoints},
-    {"POST", "/v1/regions/introduce", PEER_TRUSTED | PEER_TO_WITNESS,
+    {"POST", INTRODUCE_PATH, PEER_TRUSTED | PEER_TO_WITNESS | PEER_SUCCESSOR,
      .op = &op_admin_introduce_region},
     {"POST", "/v1/groups/list", PEER_TRUSTED, .op = &op_admin_list_failover_groups},
     {"POST", "/v1/groups/regional-keys", PEER_TRUSTED, .op = &op_admin_list_regional_keys},
@@ -208,7 +204,7 @@ static const struct peer_path *find_path(const struct http_request *request) {
 /* Returns the caller's PEER_* bits. The certificate names a region and a node, which are looked up
  * in the current list of peers and the Raft configuration. A removed region or node is therefore
  * refused despite a valid certificate. A removed node may at most ask to join again. */
-static unsigned who_asks(const struct exchange *exchange, const struct service *service) {
+static unsigned who_is_named(const struct exchange *exchange, const struct service *service) {
     const char *region = exchange_peer_region(exchange);
 
     if (is_own_node(exchange, service)) {
@@ -216,7 +212,10 @@ static unsigned who_asks(const struct exchange *exchange, const struct service *
         if (node_has_member(service->node, node)) {
             return PEER_NODES | PEER_ANYBODY;
         }
-        return service->joins_by_certificate && node != 0 ? PEER_NEW | PEER_ANYBODY : PEER_ANYBODY;
+        return service->joins_by_certificate && node != 0 &&
+                       exchange_peer_generation(exchange) == service->generation
+                   ? PEER_NEW | PEER_ANYBODY
+                   : PEER_ANYBODY;
     }
     if (exchange_peer_is_witness(exchange)) {
         return peer_regions_have_witness(service->regions, region) ? PEER_WITNESS | PEER_ANYBODY
@@ -230,6 +229,48 @@ static unsigned who_asks(const struct exchange *exchange, const struct service *
     return peer_regions_is_isolated(service->regions, region)
                ? PEER_REGIONS | PEER_ANYBODY
                : PEER_TRUSTED | PEER_REGIONS | PEER_ANYBODY;
+}
+
+static bool can_store_generations(const struct service *service) {
+    struct node_status status;
+
+    node_status(service->node, &status);
+    return status.level == 0 || status.level >= LEVEL_OF_GENERATIONS;
+}
+
+/* A replaced site gets nothing. Its successor is served only when this region has stored the new
+ * generation, so that no region ever counts the votes of both. */
+static unsigned who_asks(const struct exchange *exchange, const struct service *service) {
+    const unsigned who = who_is_named(exchange, service);
+    const uint64_t shown = exchange_peer_generation(exchange);
+    const uint64_t known =
+        (who & (PEER_TRUSTED | PEER_WITNESS)) != 0
+            ? peer_regions_generation(service->regions, exchange_peer_region(exchange))
+            : shown;
+
+    return shown < known                                     ? PEER_ANYBODY
+           : shown > known && can_store_generations(service) ? PEER_SUCCESSOR | PEER_ANYBODY
+                                                             : who;
+}
+
+/* Tells a refused caller if another site or node has taken its place (server/replacement.h).
+ * Returns false if none has. */
+static bool tell_of_replacement(struct exchange *exchange, const struct service *service) {
+    const bool is_own = is_own_node(exchange, service);
+    const uint64_t present =
+        is_own ? service->generation
+               : peer_regions_generation(service->regions, exchange_peer_region(exchange));
+    const bool is_replaced = exchange_peer_generation(exchange) < present;
+    uint8_t answer[sizeof(uint64_t)];
+
+    if (!is_replaced &&
+        !(is_own && dropped_nodes_have(&service->dropped, exchange_peer_node(exchange)))) {
+        return false;
+    }
+    put_be64(answer, is_replaced ? present : 0);
+    response_send_bytes(exchange, PEER_STATUS_REPLACED, "application/octet-stream", answer,
+                        sizeof(answer));
+    return true;
 }
 
 static void serve(struct exchange *exchange, const struct service *service,
@@ -266,7 +307,12 @@ void peer_handle(struct exchange *exchange, void *arg) {
     }
     if (row != NULL && (row->who & who) != 0) {
         serve(exchange, service, row);
+    } else if ((who & PEER_SUCCESSOR) != 0) {
+        response_send_text(exchange, 503, "this region has not stored the caller's generation yet");
     } else if ((who & (PEER_NODES | PEER_REGIONS | PEER_WITNESS)) == 0) {
+        if (tell_of_replacement(exchange, service)) {
+            return;
+        }
         if (row != NULL && row->handle == probe_handle) {
             note_stranger(exchange, service);
         }

@@ -16,6 +16,7 @@ enum {
     PEER_TRUSTED = 16,    /* nodes of the peer regions that are not isolated */
     PEER_WITNESS = 32,    /* a witness */
     PEER_TO_WITNESS = 64, /* a witness serves its peers at this path too */
+    PEER_SUCCESSOR = 128, /* a later generation of a peer or witness than this region has stored */
 };
 
 /* One path of the listener. A peer region may be hostile: tests/unit/api/peer/peer_rows.c explains

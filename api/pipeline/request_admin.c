@@ -140,6 +140,7 @@ enum errc request_identify(struct request *request) {
     if (task->via != VIA_SOCKET) {
         task->peer_region = arena_strdup(task->arena, exchange_peer_region(exchange));
         task->peer_node = exchange_peer_node(exchange);
+        task->peer_generation = exchange_peer_generation(exchange);
     }
     if (task->peer_region == NULL) {
         return ERR_NO_MEMORY;

@@ -52,7 +52,7 @@ static uint64_t node_reasons(const struct service *service, const struct node_st
 
 const struct obstacle *serving_find(const struct service *service, const struct node_status *status,
                                     uint64_t wanted) {
-    uint64_t reasons = atomic_load(&service->doubts);
+    uint64_t reasons = atomic_load(&service->doubts) | atomic_load(&service->own_reasons);
 
     /* A region without a leader contacts no peer, and its requests fail for the lack of one. */
     if ((reasons & REASON(UNCONFIRMED)) && node_leader(service->node) == 0) {

@@ -143,7 +143,9 @@ static void want_region(void *arg, const struct peer_region *region) {
     }
 }
 
-/* A region of fewer than three nodes cannot outvote a wrong clock, so it also asks its peers. */
+/* A region of fewer than three nodes cannot outvote a wrong clock, so it also asks its peers.
+ * A node without a leader asks them too, because only they can tell it that its site was replaced.
+ */
 static void call_witnesses(struct vitals_checker *checker, const struct node_status *status,
                            uint64_t now_ms) {
     const struct service *service = checker->service;
@@ -153,7 +155,8 @@ static void call_witnesses(struct vitals_checker *checker, const struct node_sta
             want(checker, status->members[i].id, service->region);
         }
     }
-    if (status->n_members < 3 && service->regions != NULL && service->test == NULL) {
+    if ((status->n_members < 3 || status->leader == 0) && service->regions != NULL &&
+        service->test == NULL) {
         peer_regions_each(service->regions, want_region, checker);
     }
     for (size_t i = 0; i < WITNESSES_MAX; i++) {

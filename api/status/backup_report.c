@@ -63,11 +63,17 @@ const struct json_struct backup_begun_json = JSON_STRUCT(begun_members);
 
 #define SELF struct backup_brief
 static const struct json_member brief_members[] = {
-    {"leads", MEMBER_FLAG, AT(is_there)},          {"log_lag_ms", MEMBER_KNOWN, AT(lag_ms)},
-    {"newest_ms", MEMBER_POSITIVE, AT(newest_ms)}, {"proven_ms", MEMBER_POSITIVE, AT(proven_ms)},
-    {"failing", MEMBER_BOOL, AT(is_failing)},      {"unchecked", MEMBER_FLAG, AT(is_unchecked)},
-    {"damaged", MEMBER_FLAG, AT(is_damaged)},      {"unrepaired", MEMBER_FLAG, AT(is_unrepaired)},
-    {"faults", MEMBER_POSITIVE, AT(faults)},       {"locked_backups", MEMBER_POSITIVE, AT(locked)},
+    {"leads", MEMBER_FLAG, AT(is_there)},
+    {"log_lag_ms", MEMBER_KNOWN, AT(lag_ms)},
+    {"newest_ms", MEMBER_POSITIVE, AT(newest_ms)},
+    {"proven_ms", MEMBER_POSITIVE, AT(proven_ms)},
+    {"failing", MEMBER_BOOL, AT(is_failing)},
+    {"unchecked", MEMBER_FLAG, AT(is_unchecked)},
+    {"damaged", MEMBER_FLAG, AT(is_damaged)},
+    {"unrepaired", MEMBER_FLAG, AT(is_unrepaired)},
+    {"faults", MEMBER_POSITIVE, AT(faults)},
+    {"locked_backups", MEMBER_POSITIVE, AT(locked)},
+    {"recovery_key_failing", MEMBER_FLAG, AT(lacks_only_recovery_key)},
 };
 const struct json_struct backup_brief_json = JSON_STRUCT(brief_members);
 
@@ -83,8 +89,9 @@ void backup_brief_read(struct backup_manager *manager, struct backup_brief *ret)
         ret->newest_ms = status.newest_ms;
         ret->proven_ms = status.proven_ms;
         ret->is_failing = status.error[0] != '\0' || status.log_error[0] != '\0' ||
-                          status.proof_error[0] != '\0' || status.recovery_error[0] != '\0' ||
-                          status.check_error[0] != '\0';
+                          status.proof_error[0] != '\0' || status.check_error[0] != '\0';
+        ret->lacks_only_recovery_key = !ret->is_failing && status.recovery_error[0] != '\0';
+        ret->is_failing |= ret->lacks_only_recovery_key;
         ret->is_unchecked = status.checked_ms == 0;
         ret->is_damaged = status.is_damaged;
         ret->is_unrepaired = status.is_unrepaired;

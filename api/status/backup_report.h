@@ -11,12 +11,13 @@ extern const struct json_struct backup_job_json;
 
 /* A summary of struct backup_status. Only the leader of a region with a backup target has one. */
 struct backup_brief {
-    bool is_there;     /* if false, the other members are not set */
-    uint64_t lag_ms;   /* writes older than this are backed up; UINT64_MAX if unknown */
-    int64_t newest_ms; /* when the newest backup was taken; 0 if no backup is known */
-    int64_t proven_ms; /* when the last test restore succeeded; 0 if never */
-    bool is_failing;   /* struct backup_status has at least one error */
-    bool is_unchecked; /* this leader has not completed a check of the target yet */
+    bool is_there;                /* if false, the other members are not set */
+    uint64_t lag_ms;              /* writes older than this are backed up; UINT64_MAX if unknown */
+    int64_t newest_ms;            /* when the newest backup was taken; 0 if no backup is known */
+    int64_t proven_ms;            /* when the last test restore succeeded; 0 if never */
+    bool is_failing;              /* struct backup_status has at least one error */
+    bool lacks_only_recovery_key; /* its only error is that of the recovery key */
+    bool is_unchecked;            /* this leader has not completed a check of the target yet */
     /* These are the members of struct backup_status with the same names. */
     bool is_damaged, is_unrepaired;
     uint64_t faults, locked;

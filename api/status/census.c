@@ -317,6 +317,12 @@ static void count_unguarded(struct round *round, const struct name_place *place,
     }
 }
 
+static void count_replica(struct census_result *result, const Redoubt__Origin *origin) {
+    for (size_t i = 0; i < result->n_peers; i++) {
+        result->peers[i].replicas += strcmp(result->peers[i].region, origin->region) == 0;
+    }
+}
+
 static bool count_secret(void *arg, const struct name_place *place, const Redoubt__Secret *secret) {
     struct round *round = arg;
     struct census_result *result = &round->result;
@@ -337,6 +343,9 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
         if (secret->promoted_from != NULL && round->code == OK) {
             count_promoted(round, place, secret);
         }
+    }
+    if (secret->replica_of != NULL && secret->group == NULL) {
+        count_replica(result, secret->replica_of);
     }
     if (secret->group != NULL && round->code == OK) {
         count_unguarded(round, place, secret);
@@ -419,7 +428,7 @@ static void publish(struct census *census, const struct census_result *result) {
     metric_set(METRIC_SECRETS_AT_RISK, (int64_t)result->secrets_at_risk);
     metric_set(METRIC_KEYS_AT_RISK, (int64_t)result->keys_at_risk);
     metric_unset(METRIC_DUPLICATE_PRIMARIES);
-    for (size_t i = 0; i < result->n_peers; i++) {
+    for (size_t i = 0; result->has_promoted && i < result->n_peers; i++) {
         metric_set_at(METRIC_DUPLICATE_PRIMARIES,
                       metrics_place(METRIC_BY_REGION, result->peers[i].region),
                       (int64_t)result->peers[i].duplicates);
@@ -479,9 +488,12 @@ static void assume_answer(struct round *round, size_t at) {
     struct question *question = &round->questions[at];
 
     (void)snprintf(peer->unchecked, sizeof(peer->unchecked), "the region has not answered yet");
-    for (size_t i = 0; i < before->n_peers; i++) {
+    for (size_t i = 0; before->has_promoted && i < before->n_peers; i++) {
         if (strcmp(before->peers[i].region, peer->region) == 0) {
+            const uint64_t replicas = peer->replicas;
+
             *peer = before->peers[i];
+            peer->replicas = replicas;
         }
     }
     question->known = peer->unchecked[0] == '\0' ? peer->duplicates : 0;
@@ -567,14 +579,12 @@ static enum errc run_round(struct round *round) {
     if (code != OK) {
         return code;
     }
-    if (round->fingerprints.len == 0) {
-        round->result.n_peers = 0;
-    }
-    for (size_t i = 0; i < round->result.n_peers; i++) {
+    round->result.has_promoted = round->fingerprints.len > 0;
+    for (size_t i = 0; round->result.has_promoted && i < round->result.n_peers; i++) {
         assume_answer(round, i);
     }
     publish(census, &round->result);
-    if (round->result.n_peers > 0) {
+    if (round->result.has_promoted) {
         ask_peers(round);
     }
     return OK;

@@ -25,7 +25,8 @@ struct census_peer {
      * the peer does not respond, this is an estimate: the last known number, or the number of
      * promotions that the peer has not been notified of, whichever is larger. */
     uint64_t duplicates;
-    uint64_t kept;              /* further duplicates, which an administrator chose to keep */
+    uint64_t kept;     /* further duplicates, which an administrator chose to keep */
+    uint64_t replicas; /* the replicas outside failover groups whose primary is in the peer */
     char unchecked[CENSUS_WHY]; /* why `duplicates` may be wrong; "" if it is exact */
 };
 
@@ -48,9 +49,10 @@ struct census_result {
     /* The numbers of secrets whose resource policy denies reads to everybody (`locked`), or denies
      * only other actions to everybody (`partly_locked`). See lockout.h. */
     uint64_t locked, partly_locked;
-    char locked_names[CENSUS_NAMES];       /* the first few names, comma-separated */
-    struct census_peer peers[LIMIT_PEERS]; /* empty if no secret was promoted in this region */
+    char locked_names[CENSUS_NAMES]; /* the first few names, comma-separated */
+    struct census_peer peers[LIMIT_PEERS];
     size_t n_peers;
+    bool has_promoted; /* a secret was promoted in this region, so the peers were asked */
 };
 
 /* The counters that census_increase supports. CENSUS_SINK_FAILURES is the first of three counters,

@@ -73,6 +73,16 @@ static bool note_first_change(void *arg, uint64_t stamp, const Redoubt__GroupCha
     return false;
 }
 
+/* Returns the time at which the member last stopped being the primary, or 0. */
+static int64_t deposed_ms(const Redoubt__GroupLog *log, const char *region) {
+    for (size_t i = log->n_history; i > 1; i--) {
+        if (strcmp(log->history[i - 2]->epoch->region, region) == 0) {
+            return log->history[i - 1]->epoch->began_ms;
+        }
+    }
+    return 0;
+}
+
 enum errc group_member_summary_read(const struct view *view, const Redoubt__Group *group,
                                     const Redoubt__GroupLog *log,
                                     const Redoubt__GroupMember *member, int64_t now_ms,
@@ -93,6 +103,10 @@ enum errc group_member_summary_read(const struct view *view, const Redoubt__Grou
     if (is_behind && ret->is_silent && peer != NULL && peer->complete_ms != 0 &&
         peer->complete_ms < since_ms) {
         since_ms = peer->complete_ms;
+    }
+    /* A primary reports no cursor, but has had every change until it was deposed. */
+    if (is_behind && ret->is_silent && deposed_ms(log, member->region) > since_ms) {
+        since_ms = deposed_ms(log, member->region);
     }
     ret->lag_ms = since_ms > 0 && since_ms < now_ms ? now_ms - since_ms : 0;
     if (peer == NULL) {
@@ -168,6 +182,8 @@ static void read_mode(const Redoubt__Group *group, const Redoubt__GroupLog *log,
     (void)snprintf(ret->acks, sizeof(ret->acks), "%s", config->acks_majority ? "majority" : "1");
     ret->is_automatic = config->is_automatic;
     ret->gathers = config->gathers;
+    ret->has_whole_account =
+        config->prefix[0] == '\0' && !config_is_of_identities(config) && !config_is_sealed(config);
     ret->is_from_protect =
         strcmp(config->name, "all") == 0 && config->prefix[0] == '\0' && config->owns_keys;
     if (group_is_led_by(group, self) && group_cause_word(log) != NULL) {

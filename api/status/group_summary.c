@@ -33,6 +33,7 @@ static const struct json_member report_members[] = {
     {"automatic", MEMBER_BOOL, AT(is_automatic)},
     {"from_protect", MEMBER_FLAG, AT(is_from_protect)},
     {"gathers", MEMBER_FLAG, AT(gathers)},
+    {"whole_account", MEMBER_FLAG, AT(has_whole_account)},
     {"distrusts_restarts", MEMBER_FLAG, AT(distrusts_restarts)},
     {"voters", MEMBER_POSITIVE, AT(voters)},
     {"joining", MEMBER_FLAG, AT(is_joining)},

@@ -53,7 +53,8 @@ struct group_summary {
     char acks[16];      /* "1" or "majority"; a release without this option reports "" */
     bool is_automatic;
     bool is_from_protect; /* the group has the name, the prefix and the keys that `protect` gives */
-    bool gathers;         /* `protect` has not finished */
+    bool has_whole_account;
+    bool gathers;            /* `protect` has not finished */
     bool distrusts_restarts; /* the group needs a majority, and nobody has chosen its rule for
                                 restarts */
     /* The following members are set only in a group that needs a majority. */

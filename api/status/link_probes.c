@@ -1,17 +1,20 @@
 #include "api/status/link_probes.h"
 
-#include "api/request.h"
+#include "api/peer/introductions.h"
+#include "api/peer/ping_endpoint.h"
+#include "api/status/overview_checks.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-    TIMEOUT_MS = 2500,     /* `redoubt status` waits equally long for a region */
-    RETRY_MS = 1000,       /* from the start of a failed probe to the start of the next one */
-    FRESH_MS = 1000,       /* a status request accepts a success of this age */
-    SPACING_MS = 200,      /* the least time between two probes of a peer */
-    REFRESH_WAIT_MS = 400, /* the longest that a status request waits for probes */
+    TIMEOUT_MS = 2500,      /* `redoubt status` waits equally long for a region */
+    RETRY_MS = 1000,        /* from the start of a failed probe to the start of the next one */
+    FRESH_MS = 1000,        /* a status request accepts a success of this age */
+    SPACING_MS = 200,       /* the least time between two probes of a peer */
+    REFRESH_WAIT_MS = 400,  /* the longest that a status request waits for probes */
+    REFUSED_MS = 60 * 1000, /* the pause after a refused introduction */
 };
 
 /* A walk over the table of peers. */
@@ -23,7 +26,9 @@ struct survey {
     size_t n;
 };
 
-static void probe(struct job *job, struct peer_probes *probes) {
+/* No introduction is made before the monotonic time *quiet_until_ms. */
+static void probe(struct job *job, const struct service *service, struct peer_probes *probes,
+                  uint64_t *quiet_until_ms) {
     struct peer_regions *regions = job_host(job)->regions;
     struct peer_call *call =
         peer_call_to(job_peer(job), probes->failures > 0 ? LINK_RETRY_PATH : LINK_PROBE_PATH,
@@ -33,6 +38,12 @@ static void probe(struct job *job, struct peer_probes *probes) {
     if (call == NULL) {
         return;
     }
+    const struct region_risks risks =
+        peer_regions_trust(regions, job_peer(job)) && !service->is_witness
+            ? overview_own_risks(service)
+            : (struct region_risks){.is_there = false};
+
+    json_struct_write(&call->body, &region_risks_json, &risks);
     call->timeout_ms = TIMEOUT_MS;
     call->is_probe = call->may_be_to_witness = true;
     call->address = probes->failures; /* retries try the peer's nodes in turn, as one may hang */
@@ -49,17 +60,24 @@ static void probe(struct job *job, struct peer_probes *probes) {
     }
     probes->is_running = false;
     peer_regions_note_probes(regions, job_peer(job), probes);
+    if (job_may_continue(job) && peer_call_has_succeeded(call) &&
+        job_now_ms(job) >= *quiet_until_ms && !introductions_make(job, service, &call->response)) {
+        *quiet_until_ms = job_now_ms(job) + REFUSED_MS;
+    }
     peer_call_free(call);
 }
 
-/* A node that has just started waits for one interval, because its peers may be starting too. */
+/* A node that has just started waits for one interval, because its peers may be starting too.
+ * A site that has replaced another one does not wait, because a peer may not know of it yet. */
 void link_probes_job(struct job *job, void *arg) {
+    const struct service *service = arg;
+    uint64_t quiet_until_ms = 0;
     struct peer_probes probes = {.failures = 0};
     uint64_t passed_ms = job_uptime_ms(job);
-    uint64_t interval_ms = OVERVIEW_PROBE_INTERVAL_MS;
+    uint64_t interval_ms = service->generation != 0 ? 0 : OVERVIEW_PROBE_INTERVAL_MS;
 
     while (job_sleep(job, passed_ms < interval_ms ? interval_ms - passed_ms : 0)) {
-        probe(job, &probes);
+        probe(job, service, &probes, &quiet_until_ms);
         passed_ms = job_now_ms(job) - probes.sent_ms;
         interval_ms = probes.failures > 0 ? RETRY_MS : OVERVIEW_PROBE_INTERVAL_MS;
     }
@@ -122,8 +140,9 @@ static void describe(void *arg, const struct peer_region *region) {
                              : -1,
         .failures = probes->failures,
         .is_refused = probes->is_refused,
-        .arrived_ms = region->arrived_ms != 0 ? (int64_t)(now_ms - region->arrived_ms) : -1,
-        .is_arrival_retry = region->is_arrival_retry};
+        .arrived_ms = region->arrival.at_ms != 0 ? (int64_t)(now_ms - region->arrival.at_ms) : -1,
+        .is_arrival_retry = region->arrival.is_retry,
+        .risks = region->arrival.risks};
     memcpy(ret->region, region->name, sizeof(ret->region));
     (void)snprintf(ret->error, sizeof(ret->error), "%s", probes->error);
 }

@@ -1,9 +1,10 @@
 /* Finds out whether this region reaches its peers, also while it has nothing to replicate.
  *
- * The leader sends each peer an empty request every five seconds. A status request makes it probe
- * sooner, but the rate has a bound that does not depend on the number of callers. Every node notes
- * when a peer's probe last arrived. A probe that follows a failed one uses a path of its own, so
- * its receiver learns that requests arrive although their responses are lost.
+ * The leader sends each peer a request (api/peer/ping_endpoint.h) every five seconds. A status
+ * request makes it probe sooner, but the rate has a bound that does not depend on the number of
+ * callers. Every node notes when a peer's probe last arrived. A probe that follows a failed one
+ * uses a path of its own, so its receiver learns that requests arrive although their responses are
+ * lost.
  *
  * A former release sends no probes. It answers them with 404, which also shows that it is
  * reachable. The results are in the table of peers (net/peer_regions.h). */
@@ -13,12 +14,9 @@
 #include "api/status/overview.h"
 #include "cluster/scheduler/job.h"
 
-#define LINK_PROBE_PATH "/v1/ping"
-#define LINK_RETRY_PATH "/v1/ping/retry"
-
 struct service;
 
-/* The job LINK_PROBES. It takes no argument. */
+/* The job LINK_PROBES. Its argument is the service. */
 job_fn link_probes_job;
 
 /* Any thread may call the remaining functions. */

@@ -52,6 +52,8 @@ static const struct json_member node_checks_members[] = {
     {"awaited_regions", MEMBER_TEXT, AT(awaited_regions)},
     {"newcomer", MEMBER_FLAG, AT(is_newcomer)},
     {"copy_address", MEMBER_TEXT, AT(copy_address)},
+    {"generation", MEMBER_POSITIVE, AT(generation)},
+    {"ca_key", MEMBER_FLAG, AT(has_ca_key)},
 };
 static const struct json_struct node_checks_json = JSON_STRUCT(node_checks_members);
 #undef SELF
@@ -88,6 +90,7 @@ static const struct json_member peer_members[] = {
     {"duplicate_primaries", MEMBER_COUNT, AT(duplicates)},
     {"kept_primaries", MEMBER_COUNT, AT(kept)},
     {"duplicates_unchecked", MEMBER_TEXT, AT(duplicates_unchecked)},
+    {"no_replicas", MEMBER_FLAG, AT(has_no_replicas)},
     {"aws", MEMBER_FLAG, AT(is_cloud)},
     {"aws_seen_ms", MEMBER_KNOWN, AT(cloud_seen_ms)},
     {"aws_delay_ms", MEMBER_POSITIVE, AT(cloud_delay_ms)},
@@ -103,15 +106,6 @@ static const struct json_member key_failure_members[] = {
 static const struct json_struct key_failure_json = JSON_STRUCT(key_failure_members);
 #undef SELF
 
-#define SELF struct overview_risks
-static const struct json_member risks_members[] = {
-    {"secrets", MEMBER_COUNT, AT(secrets)},
-    {"replicated_secrets", MEMBER_COUNT, AT(replicated)},
-    {"keys", MEMBER_COUNT, AT(keys)},
-};
-static const struct json_struct risks_json = JSON_STRUCT(risks_members);
-#undef SELF
-
 #define SELF struct overview_checks
 static const struct json_member checks_members[] = {
     {"reported", MEMBER_FLAG, AT(is_there)},
@@ -120,7 +114,7 @@ static const struct json_member checks_members[] = {
     {"rotations_failing", MEMBER_COUNT, AT(rotations_failing)},
     {"copies_failed", MEMBER_COUNT, AT(copies_failed)},
     {"secrets_without_replica", MEMBER_COUNT, AT(unreplicated)},
-    {"at_risk", MEMBER_STRUCT, AT(risks), HAS(risks.is_there), .of = &risks_json},
+    {"at_risk", MEMBER_STRUCT, AT(risks), HAS(risks.is_there), .of = &region_risks_json},
     {"secrets_locked", MEMBER_POSITIVE, AT(locked)},
     {"secrets_partly_locked", MEMBER_POSITIVE, AT(partly_locked)},
     {"secrets_with_differing_keys", MEMBER_POSITIVE, AT(keys_differ)},
@@ -164,6 +158,7 @@ static const struct json_member probe_members[] = {
     {"error", MEMBER_TEXT, AT(error)},
     {"arrived_ms", MEMBER_KNOWN, AT(arrived_ms)},
     {"arrived_retry", MEMBER_FLAG, AT(is_arrival_retry)},
+    {"at_risk", MEMBER_STRUCT, AT(risks), HAS(risks.is_there), .of = &region_risks_json},
 };
 static const struct json_struct probe_json = JSON_STRUCT(probe_members);
 #undef SELF
@@ -227,6 +222,16 @@ static const struct json_member problem_members[] = {
 static const struct json_struct problem_json = JSON_STRUCT(problem_members);
 #undef SELF
 
+#define SELF struct overview_summary
+static const struct json_member summary_members[] = {
+    {"happened", MEMBER_TEXT, AT(happened)},
+    {"clients", MEMBER_TEXT, AT(clients)},
+    {"next", MEMBER_TEXT, AT(next)},
+    {"contained", MEMBER_BOOL, AT(is_contained)},
+};
+static const struct json_struct summary_json = JSON_STRUCT(summary_members);
+#undef SELF
+
 #define SELF struct overview
 static const struct json_member overview_members[] = {
     {"region", MEMBER_TEXT, NEEDED(region)},
@@ -245,6 +250,7 @@ static const struct json_member overview_members[] = {
      .max = OVERVIEW_PROBLEMS, .of = &problem_json},
     {"losses", MEMBER_ITEMS, AT(losses), COUNT(n_losses), HAS(has_losses), .max = OVERVIEW_PROBLEMS,
      .of = &problem_json},
+    {"summary", MEMBER_STRUCT, AT(summary), .of = &summary_json},
 };
 const struct json_struct overview_json = JSON_STRUCT(overview_members);
 #undef SELF

@@ -12,6 +12,7 @@
 #include "api/status/replication_report.h"
 #include "base/limits.h"
 #include "model/json_struct.h"
+#include "net/peer_regions.h"
 
 enum {
     OVERVIEW_NODES = LIMIT_PEERS,
@@ -59,6 +60,8 @@ struct overview_node_checks {
     char awaited_regions[SERVING_SENTENCE]; /* their answers would end the region's recovery */
     bool is_newcomer;
     char copy_address[64]; /* a clone of the node has lately stopped itself there */
+    uint64_t generation;
+    bool has_ca_key;
 };
 
 /* The disk, certificate and version fields are valid only if `answers` is set. */
@@ -85,7 +88,8 @@ struct overview_peer {
     uint64_t duplicates; /* promoted secrets that are writable in the peer too */
     uint64_t kept;       /* further duplicates, which an administrator chose to keep */
     char duplicates_unchecked[OVERVIEW_WHY]; /* why the counts may be wrong; "" if they are exact */
-    bool is_cloud;                           /* the peer is AWS Secrets Manager */
+    bool has_no_replicas; /* a scan has found no replica whose primary is in the peer */
+    bool is_cloud;        /* the peer is AWS Secrets Manager */
     /* Changes made in AWS before this time have arrived. 0 if AWS was never read; -1 if unknown. */
     int64_t cloud_seen_ms;
     int64_t cloud_delay_ms; /* the delay to expect, given the polling settings */
@@ -95,12 +99,6 @@ struct overview_peer {
 struct overview_key_failure {
     char region[LIMIT_REGION_NAME + 1];
     int64_t failing_ms; /* from the first failed attempt to the latest one */
-};
-
-/* The numbers of things that the loss of a region would take away (at_risk.h). */
-struct overview_risks {
-    bool is_there; /* false in releases 0.3.0 and earlier */
-    uint64_t secrets, replicated, keys;
 };
 
 /* Facts that only a region's leader reports. Releases 0.2.0 and earlier report none of them. */
@@ -114,7 +112,7 @@ struct overview_checks {
     uint64_t misdated, unguarded;
     char unguarded_group[LIMIT_GROUP_NAME + 1];
     struct failover_callers affected;
-    struct overview_risks risks;
+    struct region_risks risks;
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;
     bool compares;           /* [peer] compare_interval is not 0 */
@@ -140,8 +138,9 @@ struct overview_probe {
     uint64_t failures;     /* in a row */
     bool is_refused;       /* the peer responds, but does not accept this region as its peer */
     char error[OVERVIEW_WHY];
-    int64_t arrived_ms;    /* since the peer's last probe arrived; -1 if none has */
-    bool is_arrival_retry; /* the peer got no response to the probe before that one */
+    int64_t arrived_ms;        /* since the peer's last probe arrived; -1 if none has */
+    bool is_arrival_retry;     /* the peer got no response to the probe before that one */
+    struct region_risks risks; /* the peer's own report in that probe */
 };
 
 struct overview_region {
@@ -214,6 +213,14 @@ struct overview_problem {
     struct cure cure;            /* releases 0.3.0 and earlier report no steps */
 };
 
+/* The first things to read when a site is down. */
+struct overview_summary {
+    char happened[OVERVIEW_SENTENCE]; /* "" if every site answers */
+    char clients[OVERVIEW_SENTENCE];  /* the effect on clients */
+    char next[OVERVIEW_SENTENCE];     /* a cure, up to its first command */
+    bool is_contained;                /* every failover group takes writes */
+};
+
 struct overview {
     char region[LIMIT_REGION_NAME + 1]; /* the region that produced this overview */
     int64_t now_ms;
@@ -236,6 +243,7 @@ struct overview {
     struct overview_problem *losses; /* owned: what the loss of each region would cost */
     size_t n_losses;
     bool has_losses; /* false in responses from releases 0.3.0 and earlier */
+    struct overview_summary summary;
 };
 
 /* Returns the time for comparisons with certificates and with outside services. */
@@ -266,6 +274,8 @@ const struct overview_probe *overview_find_probe(const struct overview_region *r
                                                  const char *peer);
 const struct replication_region *overview_find_replication(const struct overview_region *region,
                                                            const char *peer);
+/* Returns the latest report of `region` that one of its peers has kept. */
+struct region_risks overview_last_risks(const struct overview *overview, const char *region);
 /* Adds the arrivals that another node of the region has seen. The latest arrival counts. */
 void overview_merge_arrivals(struct overview_region *region, const struct overview_probe *probes,
                              size_t n);

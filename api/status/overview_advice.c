@@ -81,12 +81,16 @@ const char *judge_format(char out[CURE_TEXT], const char *fmt, ...) {
     return out;
 }
 
-void judge_advise_invitation(struct judge *judge, const char *lead, const char *witness) {
+void judge_advise_invitation(struct judge *judge, const char *lead,
+                             const struct overview_region *lost) {
     const struct place inviter = {CURE_WITH_CA_KEY, judge->overview->region, NULL};
 
     ADVISE_AT(judge, NEW_MACHINE, PROVIDE_MACHINE, "%s", lead);
-    if (witness != NULL) {
-        RUN(judge, inviter, "", "invite --witness %s=HOST", witness);
+    if (lost != NULL && judge_find_region_below(judge->overview, LEVEL_OF_GENERATIONS) == NULL) {
+        RUN(judge, inviter, "", "invite %s%s=HOST --replace", lost->is_witness ? "--witness " : "",
+            lost->region);
+    } else if (lost != NULL) {
+        RUN(judge, inviter, "", "invite --witness %s=HOST", lost->region);
     } else {
         RUN(judge, inviter, "", "invite NEW_REGION=HOST");
     }

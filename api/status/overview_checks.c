@@ -79,6 +79,8 @@ void overview_node_checks_read(const struct service *service, const struct node_
     engine_metrics(service->engine, &store);
     read_verdict(service, status, ret);
     duplicate_read_last(ret->copy_address);
+    ret->generation = service->generation;
+    ret->has_ca_key = service->peer_ca_key != NULL;
     ret->disk_reserve = status->disk_reserve;
     const uint64_t inodes = service->data != NULL ? disk_free_inodes(service->data) : UINT64_MAX;
 
@@ -133,11 +135,23 @@ enum errc overview_node_samples_read(const struct service *service, int64_t hist
                : code;
 }
 
-void overview_note_probe(const struct service *service, const char *region, bool is_retry) {
-    if (service->regions != NULL) {
-        peer_regions_note_arrival(service->regions, region, world_mono_ms(service->world),
-                                  is_retry);
+static struct region_risks risks_of(const struct census_result *result) {
+    return (struct region_risks){.is_there = result->counted_ms != 0,
+                                 .secrets = result->secrets_at_risk,
+                                 .replicated = result->replicated,
+                                 .keys = result->keys_at_risk};
+}
+
+struct region_risks overview_own_risks(const struct service *service) {
+    struct census_result *result = calloc(1, sizeof(*result));
+    struct region_risks risks = {.is_there = false};
+
+    if (result != NULL && census_of(service) != NULL) {
+        census_read(census_of(service), result);
+        risks = risks_of(result);
     }
+    free(result);
+    return risks;
 }
 
 /* --- new results --- */
@@ -234,10 +248,7 @@ static void add_census(const struct census_result *result, struct overview_check
     checks->rotations_failing = result->rotations_failing;
     checks->copies_failed = result->copies_failed;
     checks->unreplicated = result->unreplicated;
-    checks->risks = (struct overview_risks){.is_there = true,
-                                            .secrets = result->secrets_at_risk,
-                                            .replicated = result->replicated,
-                                            .keys = result->keys_at_risk};
+    checks->risks = risks_of(result);
     checks->locked = result->locked;
     checks->partly_locked = result->partly_locked;
     checks->keys_differ = result->keys_differ;
@@ -251,6 +262,7 @@ static void add_census(const struct census_result *result, struct overview_check
         struct overview_peer *peer = &checks->peers[i];
         for (size_t k = 0; k < result->n_peers; k++) {
             if (strcmp(result->peers[k].region, peer->region) == 0) {
+                peer->has_no_replicas = result->peers[k].replicas == 0;
                 peer->duplicates = result->peers[k].duplicates;
                 peer->kept = result->peers[k].kept;
                 (void)snprintf(peer->duplicates_unchecked, sizeof(peer->duplicates_unchecked), "%s",

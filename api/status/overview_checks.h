@@ -34,7 +34,7 @@ MUSTCHECK enum errc overview_region_checks_read(const struct service *service,
 MUSTCHECK enum errc overview_node_samples_read(const struct service *service,
                                                int64_t history_until_ms, int64_t history_seconds,
                                                struct overview_node_samples *ret);
-/* Notes that a probe of another region has arrived (link_probes.h). */
-void overview_note_probe(const struct service *service, const char *region, bool is_retry);
+/* Returns what the leader's latest scan has counted. */
+struct region_risks overview_own_risks(const struct service *service);
 
 #endif

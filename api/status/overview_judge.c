@@ -125,15 +125,31 @@ static void explain_quorum(struct judge *judge, const struct overview_node *node
     }
 }
 
+static bool has_signer(const struct overview_region *region) {
+    for (size_t i = 0; i < region->n_nodes; i++) {
+        if (region->nodes[i].checks.has_ca_key) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void judge_certificate(struct judge *judge, const struct overview_node *node) {
     const int64_t left_s = node->ends_s - overview_real_ms(judge->overview) / 1000;
     char many[COUNT_TEXT];
 
     if (node->checks.settings.is_renewal_failing) {
         REPORT(judge, PROBLEM_RENEWAL_FAILING, "The node cannot renew one of its certificates.");
-        ADVISE(judge, EDIT_SETTINGS,
-               "Set [peer] ca_key on a node that has the authority's key, and reload that node. "
-               "The log event server.renewal_failed gives the reason.");
+        if (has_signer(judge->region)) {
+            ADVISE(judge, REMOVE_CAUSE,
+                   "A node of the region has [peer] ca_key. The log event server.renewal_failed "
+                   "says why it has not signed.");
+        } else {
+            ADVISE(judge, EDIT_SETTINGS,
+                   "Start a node that has [peer] ca_key. If there is none, set it on a node that "
+                   "has the authority's key, and reload that node. "
+                   "The log event server.renewal_failed gives the reason.");
+        }
     }
     if (node->ends_s == 0 || left_s > CERTIFICATE_WARNING_S) {
         return;
@@ -148,8 +164,10 @@ static void judge_certificate(struct judge *judge, const struct overview_node *n
     if (strcmp(node->certificate, "peer") == 0) {
         RUN(judge, WITH_CA_KEY, "To create a certificate",
             "region cert --node %016" PRIx64
-            " --region %s%s --ca-cert CA_CERT --ca-key CA_KEY --cert CERT --key KEY",
-            node->id, judge->region->region, judge->region->is_witness ? " --witness" : "");
+            " --region %s%s%s --ca-cert CA_CERT --ca-key CA_KEY --cert CERT --key KEY",
+            node->id, judge->region->region, judge->region->is_witness ? " --witness" : "",
+            node->checks.generation != 0 ? SAYING(" --generation %" PRIu64, node->checks.generation)
+                                         : "");
     }
     ADVISE(judge, INSTALL_CERTIFICATE, "Install a new certificate, and send SIGHUP to the server.");
 }
@@ -688,5 +706,6 @@ enum errc overview_judge(struct overview *overview) {
         judge_leftovers(&judge);
     }
     store_draft(&judge);
+    judge_summarize(overview);
     return judge.lacks_memory ? ERR_NO_MEMORY : OK;
 }

@@ -56,8 +56,9 @@ void judge_add_command(struct judge *judge, enum cure_act act, struct place plac
  * reads only the steps, so the first step for "no" must name its condition. */
 void judge_ask(struct judge *judge, const char *question, const char *subject, const char *text);
 const char *judge_format(char out[CURE_TEXT], const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* Adds the steps that set up a new region, or a new machine for `witness` unless that is NULL. */
-void judge_advise_invitation(struct judge *judge, const char *lead, const char *witness);
+/* Adds the steps that set up a new region, or a new machine for `lost` unless that is NULL. */
+void judge_advise_invitation(struct judge *judge, const char *lead,
+                             const struct overview_region *lost);
 void judge_advise_lag(struct judge *judge, const char *peer);
 
 /* These macros append a step to the cure of the latest finding. */
@@ -73,6 +74,13 @@ void judge_advise_lag(struct judge *judge, const char *peer);
 
 /* Returns NULL if the overview does not have the region. */
 const struct overview_region *judge_find_region(const struct overview *overview, const char *name);
+/* Returns a region that answers and has not reached `level`, or NULL. */
+const struct overview_region *judge_find_region_below(const struct overview *overview,
+                                                      unsigned level);
+/* Returns a region that may have replicas whose primary is in `lost`, or NULL. It prefers the
+ * region that has produced the overview. */
+const struct overview_region *judge_find_replicas(const struct overview *overview,
+                                                  const char *lost);
 bool judge_has_sealed_leader(const struct overview_region *region);
 /* Returns true if judge_doubts reports the region as recovering. Only its leader decides that. */
 bool judge_is_recovering(const struct overview_region *region);
@@ -131,6 +139,8 @@ void judge_losses(struct judge *judge);
 void judge_settings(struct judge *judge, const struct settings_report *own);
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);
+/* Fills in `summary`, after all problems have been found. */
+void judge_summarize(struct overview *overview);
 
 /* overview_judge_witnesses.c */
 void judge_witness_silence(struct judge *judge);

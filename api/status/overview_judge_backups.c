@@ -72,13 +72,19 @@ static void judge_backup_objects(struct judge *judge) {
 void judge_backup(struct judge *judge) {
     const struct backup_brief *backup = &judge->region->backup;
     const struct overview_checks *checks = &judge->region->checks;
-    const bool is_failing =
-        backup->is_there &&
-        (backup->is_failing || (backup->lag_ms != UINT64_MAX && backup->lag_ms > BACKUP_LATE_MS));
+    const bool is_late = backup->lag_ms != UINT64_MAX && backup->lag_ms > BACKUP_LATE_MS;
+    const bool is_failing = backup->is_there && (backup->is_failing || is_late);
     const bool is_unknown =
         checks->has_backup_target && (!checks->is_backup_known || backup->lag_ms == UINT64_MAX);
 
-    if (is_failing) {
+    if (is_failing && backup->lacks_only_recovery_key && !is_late) {
+        REPORT(judge, PROBLEM_BACKUP_FAILING,
+               "The backups go on, but the recovery key cannot open them. Only the region's root "
+               "key can.");
+        LOOK(judge, HERE, "To see the reason", "backup status");
+        ADVISE(judge, REMOVE_CAUSE,
+               "Copy the file that [backup] recovery_key names to each node of the region.");
+    } else if (is_failing) {
         REPORT(judge, PROBLEM_BACKUP_FAILING,
                "Backups are failing, so recent writes may be missing from the backup target.");
         LOOK(judge, HERE, "To see the reason", "backup status");

@@ -33,7 +33,7 @@ static void report_newcomer(struct judge *judge) {
     const char *own = judge->region->region;
 
     REPORT(judge, PROBLEM_REGION_NOT_MEMBER,
-           "The region has joined, but is not a member of the group that protects an account, so "
+           "The region is not a member of the group that protects an account, so "
            "it is not current.");
     judge_ask(judge, CURE_IS_WANTED, own, SAYING("Should %s stay outside the group?", own));
     RUN(judge, IN(own), "If it is meant to stay outside", "region accept-state");

@@ -25,11 +25,12 @@ static bool has_working_backups(const struct overview_region *region) {
     const struct backup_brief *backup = &region->backup;
 
     return region->checks.has_backup_target && region->checks.is_backup_known &&
-           backup->newest_ms != 0 && !backup->is_failing && !backup->is_unrepaired;
+           backup->newest_ms != 0 && (!backup->is_failing || backup->lacks_only_recovery_key) &&
+           !backup->is_unrepaired;
 }
 
 static void judge_data(struct judge *judge) {
-    const struct overview_risks *risks = &judge->region->checks.risks;
+    const struct region_risks *risks = &judge->region->checks.risks;
     const char *fate =
         has_working_backups(judge->region) ? "would be left only in the backups" : "would be lost";
     char many[COUNT_TEXT];

@@ -77,6 +77,23 @@ static void explain_absent(struct judge *judge, const struct group_summary *grou
     }
 }
 
+/* Returns true if one command should move the home of the identities too, and all groups with it.
+ * Former releases lack the option --alone. */
+static bool has_lost_home(const struct judge *judge) {
+    const struct group_summary *identities = judge_find_identities(judge->overview);
+
+    for (size_t i = 0; i < judge->region->n_groups; i++) {
+        const struct group_summary *source =
+            overview_group_source(judge->overview, &judge->region->groups[i]);
+
+        if (source != NULL && overview_group_is_writable(judge->overview, source)) {
+            return false;
+        }
+    }
+    return identities != NULL && judge->region->level >= LEVEL_OF_GENERATIONS &&
+           !judge_are_identities_writable(judge->overview, identities);
+}
+
 void judge_report_no_majority(struct judge *judge, const struct group_summary *group) {
     const struct group_votes votes = count_votes(judge->overview, group);
     const char *own = judge->region->region;
@@ -101,8 +118,13 @@ void judge_report_no_majority(struct judge *judge, const struct group_summary *g
                                  "down and not just cut off."
                                : "");
     OTHERWISE(judge);
-    RUN(judge, IN(own), "To go on without a majority", "failover-group update %s --acks 1",
-        group->name);
+    if (has_lost_home(judge) && strcmp(judge_find_identities(judge->overview)->primary, own) != 0) {
+        RUN(judge, IN(own), "To go on without a majority",
+            "failover --to %s --accept-data-loss --alone", own);
+    } else {
+        RUN(judge, IN(own), "To go on without a majority", "failover-group update %s --acks 1",
+            group->name);
+    }
 }
 
 void judge_advise_failover(struct judge *judge, const struct group_summary *group,
@@ -135,6 +157,11 @@ void judge_advise_failover(struct judge *judge, const struct group_summary *grou
                 ? " A region counts a few seconds after a restart. After a restore, or with "
                   "--no-trust-restarts, all members must answer it first."
                 : "");
+    if (has_lost_home(judge)) {
+        RUN(judge, HERE, SAYING("%s, go on without a majority", condition),
+            "failover --to %s --accept-data-loss --alone", own);
+        return;
+    }
     RUN(judge, HERE, SAYING("%s, go on without a majority", condition),
         "failover --to %s --group %s --accept-data-loss", own, group->name);
     RUN(judge, HERE, "Then", "failover-group update %s --acks 1", group->name);

@@ -24,6 +24,42 @@ const struct overview_region *judge_find_region(const struct overview *overview,
     return NULL;
 }
 
+/* A region reports level 0 until it has applied its first command. */
+const struct overview_region *judge_find_region_below(const struct overview *overview,
+                                                      unsigned level) {
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        const struct overview_region *region = &overview->regions[i];
+
+        if (region->answers && region->level != 0 && region->level < level) {
+            return region;
+        }
+    }
+    return NULL;
+}
+
+static bool may_have_replicas(const struct overview_region *region, const char *lost) {
+    for (size_t i = 0; region != NULL && i < region->checks.n_peers; i++) {
+        if (strcmp(region->checks.peers[i].region, lost) == 0) {
+            return !region->checks.peers[i].has_no_replicas;
+        }
+    }
+    return region != NULL && region->answers && !region->is_witness &&
+           region->checks.n_peers == 0 && !judge_is_out_of_service(region);
+}
+
+const struct overview_region *judge_find_replicas(const struct overview *overview,
+                                                  const char *lost) {
+    const struct overview_region *found = judge_find_region(overview, overview->region);
+
+    for (size_t i = 0; !may_have_replicas(found, lost); i++) {
+        if (i == overview->n_regions) {
+            return NULL;
+        }
+        found = &overview->regions[i];
+    }
+    return found;
+}
+
 /* Returns the replication status from region `from` to region `to` if `from` reports `to` as
  * unreachable, and NULL otherwise. */
 static const struct replication_region *find_broken_link(const struct overview_region *from,

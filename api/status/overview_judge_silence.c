@@ -59,6 +59,15 @@ static const char *find_successor(const struct overview *overview,
     return NULL;
 }
 
+/* Returns true if the answer "no" has no step yet. Its first step must name the condition. */
+static bool is_first(const struct judge *judge) {
+    const struct cure *cure = &judge->draft.cure;
+
+    return strcmp(cure->steps[cure->n_steps - 1].answer, "no") != 0;
+}
+
+#define IF_LOST(judge) (is_first(judge) ? "If the region is lost" : "")
+
 /* The members of a group other than the silent region, with the witnesses. */
 struct remainder {
     size_t n_working, n_silent;
@@ -95,33 +104,52 @@ static void advise_protect(struct judge *judge, const char *at) {
             judge_append(others, " --without %s", region->region);
         }
     }
-    RUN(judge, IN(at), "", "protect%s --without %s", others, judge->region->region);
+    RUN(judge, IN(at), IF_LOST(judge), "protect%s --without %s", others, judge->region->region);
 }
 
-/* `protect` needs all other members, and would turn the majority on before it removes the lost one.
- * After the loss of several members, the cure therefore changes one member at a time. */
+static bool lacks_members(const struct judge *judge, const struct group_summary *group) {
+    return count_remainder(judge, group).n_working < (group->is_automatic ? 3 : 2);
+}
+
+/* A spare region takes the lost site's place without a new machine. So do the remaining members, if
+ * they are enough and `protect` has not chosen the group's sites. */
+static bool may_keep_name(const struct judge *judge, const struct group_summary *group) {
+    return judge_find_region_below(judge->overview, LEVEL_OF_GENERATIONS) == NULL &&
+           find_successor(judge->overview, group) == NULL &&
+           (group->is_from_protect || lacks_members(judge, group));
+}
+
+/* `protect` needs all other members. After the loss of several members, the cure therefore changes
+ * one member at a time. */
 static void advise_replacement(struct judge *judge, const struct group_summary *group,
                                const char *at) {
     const char *silent = judge->region->region;
     const char *successor = find_successor(judge->overview, group);
     const struct remainder remainder = count_remainder(judge, group);
-    const bool needs_machine =
-        successor == NULL && remainder.n_working < (group->is_automatic ? 3 : 2);
+    const bool needs_machine = successor == NULL && lacks_members(judge, group);
 
     if (needs_machine) {
-        judge_advise_invitation(judge, "Provide a machine for a new region.", NULL);
+        judge_advise_invitation(judge,
+                                is_first(judge)
+                                    ? "If the region is lost, provide a machine for a new one."
+                                    : "Provide a machine for a new region.",
+                                NULL);
     }
     if (group->is_from_protect && group->is_automatic && remainder.n_silent == 0) {
         advise_protect(judge, at);
         return;
     }
     if (successor != NULL) {
-        RUN(judge, IN(at), SAYING("To let %s take its place", successor),
+        RUN(judge, IN(at),
+            SAYING(is_first(judge) ? "If the region is lost, let %s take its place"
+                                   : "To let %s take its place",
+                   successor),
             "failover-group update %s --add-region %s", group->name, successor);
     } else if (needs_machine) {
         RUN(judge, IN(at), "", "failover-group update %s --add-region NEW_REGION", group->name);
     }
-    RUN(judge, IN(at), "", "failover-group update %s --remove-region %s", group->name, silent);
+    RUN(judge, IN(at), IF_LOST(judge), "failover-group update %s --remove-region %s", group->name,
+        silent);
 }
 
 /* Returns true if the identities cannot be changed, and a problem of its own says what to do. */
@@ -143,6 +171,7 @@ static void advise_after_loss(struct judge *judge) {
     const struct memberships groups = find_memberships(judge);
     const char *silent = judge->region->region, *own = overview->region;
     const struct overview_region *asker = judge_find_region(overview, own);
+    const struct overview_region *holder = judge_find_replicas(overview, silent);
 
     if (asker != NULL && asker->is_witness) {
         ADVISE(judge, DECIDE, "If the region is lost, run `redoubt status` in a full member.");
@@ -158,14 +187,25 @@ static void advise_after_loss(struct judge *judge) {
         RUN(judge, IN(groups.heir), "If the region is lost", "failover --to %s%s", groups.heir,
             groups.may_lose || may_lose_identities(judge) ? " --accept-data-loss" : "");
     }
-    RUN(judge, IN(own),
-        groups.led != NULL ? "For its secrets outside failover groups"
-        : groups.n > 0     ? "If the region is lost, and had secrets outside failover groups"
-                           : "If the region is lost",
-        "region promote %s", silent);
-    if (groups.n == 0 && judge_find_identities(overview) == NULL &&
-        judge_find_failed_home(overview, asker) == judge->region) {
-        RUN(judge, IN(own), "For the users, keys and policies", "region move-home %s --force", own);
+    if (holder != NULL) {
+        RUN(judge, IN(holder->region),
+            groups.led != NULL ? "For its secrets outside failover groups"
+                               : "If the region is lost",
+            "region promote %s", silent);
+    }
+    if (judge_find_identities(overview) == NULL &&
+        judge_find_failed_home(overview, asker) == judge->region && groups.led == NULL) {
+        RUN(judge, IN(own),
+            is_first(judge) ? "If the region is lost" : "For the users, keys and policies",
+            "region move-home %s --force", own);
+    }
+    if (groups.n > 0 && may_keep_name(judge, groups.first)) {
+        judge_advise_invitation(judge,
+                                is_first(judge)
+                                    ? "If the site is lost, provide a new machine for it."
+                                    : "Provide a new machine for the site.",
+                                judge->region);
+        return;
     }
     if (groups.n > 0) {
         advise_replacement(judge, groups.first, groups.first_at);
@@ -174,8 +214,10 @@ static void advise_after_loss(struct judge *judge) {
         LOOK(judge, IN(own), "For its next group", "status");
     } else {
         RUN(judge, EVERYWHERE_BUT(silent),
-            groups.n == 0 ? "Unless you restore it from a backup" : "", "region remove %s --force",
-            silent);
+            groups.n > 0      ? ""
+            : is_first(judge) ? "If the region is lost, and you do not restore it from a backup"
+                              : "Unless you restore it from a backup",
+            "region remove %s --force", silent);
     }
 }
 

@@ -18,7 +18,7 @@ void judge_witness_silence(struct judge *judge) {
               SAYING("Will %s come back?", region->region));
     ADVISE(judge, START, "Check its machine, and the connections to it.");
     OTHERWISE(judge);
-    judge_advise_invitation(judge, "If it is lost, provide another machine.", region->region);
+    judge_advise_invitation(judge, "If it is lost, provide another machine.", region);
 }
 
 /* A failover needs the link between the witness and the remaining site, which carries no changes

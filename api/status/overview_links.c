@@ -50,6 +50,20 @@ const struct replication_region *overview_find_replication(const struct overview
     return NULL;
 }
 
+struct region_risks overview_last_risks(const struct overview *overview, const char *region) {
+    const struct overview_probe *latest = NULL;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        const struct overview_probe *probe = overview_find_probe(&overview->regions[i], region);
+
+        if (probe != NULL && probe->risks.is_there &&
+            (latest == NULL || probe->arrived_ms < latest->arrived_ms)) {
+            latest = probe;
+        }
+    }
+    return latest != NULL ? latest->risks : (struct region_risks){.is_there = false};
+}
+
 void overview_merge_arrivals(struct overview_region *region, const struct overview_probe *probes,
                              size_t n) {
     for (size_t i = 0; i < region->n_probes; i++) {
@@ -59,6 +73,7 @@ void overview_merge_arrivals(struct overview_region *region, const struct overvi
                 (own->arrived_ms < 0 || probes[k].arrived_ms < own->arrived_ms)) {
                 own->arrived_ms = probes[k].arrived_ms;
                 own->is_arrival_retry = probes[k].is_arrival_retry;
+                own->risks = probes[k].risks;
             }
         }
     }

@@ -520,6 +520,7 @@ static enum errc open_transport(struct node *node, struct err *err) {
                                               .address = node->address,
                                               .run = node->standing.run,
                                               .tls = node->options.tls,
+                                              .dropped = node->options.dropped,
                                               .silence_ms = 2 * node->election_ms,
                                               .message_cb = on_message,
                                               .hello_cb = on_hello,

@@ -14,6 +14,7 @@
 #include "base/world.h"
 #include "cluster/raft/core/core.h"
 #include "cluster/raft/installer.h"
+#include "cluster/raft/transport/dropped.h"
 #include "net/peer_client.h"
 #include "state/commands/command.h"
 #include "storage/engine/engine.h"
@@ -42,7 +43,8 @@ struct node_options {
      * nodes moved. At most LIMIT_PEERS; copied. */
     const struct core_server *places;
     size_t n_places;
-    struct tls_files tls;        /* this node's identity, for the transport */
+    struct tls_files tls;                /* this node's identity, for the transport */
+    const struct dropped_nodes *dropped; /* borrowed */
     struct peer_client *peers;   /* borrowed; told where the members are (peer_client_set_node) */
     struct installer *installer; /* borrowed */
     struct link_faults *faults;  /* borrowed; NULL: none are made on purpose */

@@ -28,6 +28,12 @@ struct tls_label {
 /* Returns the name that a region's certificates have before ".redoubt". */
 struct tls_label tls_region_label(const char *region, bool is_witness);
 
+/* A site that has replaced a lost one under the same name has a higher *generation*. Its
+ * certificates have the further name "<generation>.<label>.redoubt-site", which former releases
+ * ignore. A certificate without such a name has generation 0. */
+#define TLS_SITE_SUFFIX    ".redoubt-site"
+#define TLS_GENERATION_MAX INT64_C(999999999999999)
+
 /* Before any other use of OpenSSL: its memory is wiped when it is given back. */
 void tls_global_init(void);
 
@@ -66,6 +72,7 @@ MUSTCHECK bool tls_peer_region(const struct ssl_st *session, char *out, size_t o
 uint64_t tls_peer_node(const struct ssl_st *session);
 
 bool tls_peer_is_witness(const struct ssl_st *session);
+uint64_t tls_peer_generation(const struct ssl_st *session);
 
 /* The client showed no certificate at all. */
 bool tls_peer_is_anonymous(const struct ssl_st *session);
@@ -75,9 +82,12 @@ struct tls_name {
     char region[LIMIT_REGION_NAME + 1];
     uint64_t node;
     bool is_witness;
+    uint64_t generation;
 };
 /* ERR_INVALID_PARAMETER: it names no region. ERR_IO, ERR_CRYPTO. */
 MUSTCHECK enum errc tls_cert_name(const char *cert_path, struct tls_name *ret, struct err *err);
+/* Returns 0 also if the file cannot be read, or names no region. */
+uint64_t tls_cert_generation(const char *cert_path);
 
 /* --- a TLS session without a socket: bytes in, bytes out. For the listeners and the transport
  * between nodes. One thread at a time. --- */
@@ -142,6 +152,7 @@ struct tls_order {
        It names no region, and so opens nothing between nodes. */
     const char *hosts;
     bool is_witness;
+    uint64_t generation; /* ignored with `hosts` */
 };
 enum { TLS_HOSTS_MAX = 2048 }; /* characters */
 /* Certificate and key are appended, as PEM. */

@@ -154,8 +154,12 @@ static bool read_address(const char *host, size_t len, char out[INET6_ADDRSTRLEN
            inet_pton(bracket != 0 ? AF_INET6 : AF_INET, out, &address) == 1;
 }
 
+static bool has_suffix(const char *host, size_t len, const char *suffix) {
+    return len >= strlen(suffix) &&
+           strncasecmp(host + len - strlen(suffix), suffix, strlen(suffix)) == 0;
+}
+
 bool tls_host_is_valid(const char *host, size_t len) {
-    const size_t suffix = strlen(TLS_REGION_SUFFIX);
     char address[INET6_ADDRSTRLEN];
     bool has_letter = false; /* in its last label: else it is a mistyped address */
 
@@ -172,8 +176,8 @@ bool tls_host_is_valid(const char *host, size_t len) {
         }
         has_letter = host[i] != '.' && (has_letter || isalpha((unsigned char)host[i]));
     }
-    return has_letter &&
-           (len < suffix || strncasecmp(host + len - suffix, TLS_REGION_SUFFIX, suffix) != 0);
+    return has_letter && !has_suffix(host, len, TLS_REGION_SUFFIX) &&
+           !has_suffix(host, len, TLS_SITE_SUFFIX);
 }
 
 bool tls_cert_has_host(const char *cert_path, const char *host) {
@@ -200,6 +204,10 @@ static enum errc write_names(struct buf *out, const struct tls_order *order, str
     }
     if (order->hosts == NULL && order->node != 0) {
         buf_printf(out, ",DNS:%016" PRIx64 ".%s" TLS_REGION_SUFFIX, order->node, order->region);
+    }
+    if (order->hosts == NULL && order->generation != 0) {
+        buf_printf(out, ",DNS:%" PRIu64 ".%s" TLS_SITE_SUFFIX, order->generation,
+                   tls_region_label(order->region, order->is_witness).text);
     }
     for (const char *at = order->hosts; at != NULL;) {
         const size_t len = strcspn(at, ",");
@@ -306,7 +314,7 @@ enum errc tls_pair_create(const struct tls_order *order, const char *cert_path,
 enum errc tls_cert_create(const char *ca_cert_path, const char *ca_key_path, const char *region,
                           uint64_t node, const char *cert_path, const char *key_path,
                           struct err *err) {
-    const struct tls_order order = {ca_cert_path, ca_key_path, region, node, NULL, false};
+    const struct tls_order order = {ca_cert_path, ca_key_path, region, node, NULL, false, 0};
 
     return tls_pair_create(&order, cert_path, key_path, err);
 }

@@ -22,6 +22,7 @@ struct names {
     uint64_t node;
     unsigned n_regions, n_nodes;
     bool is_witness;
+    uint64_t generation;
 };
 
 /* "<16 lower-case digits>." at the front, and not node 0. */
@@ -41,6 +42,20 @@ static bool node_in(const char *text, size_t len, uint64_t *ret) {
     return *ret != 0;
 }
 
+/* Returns 0 unless the name is one of a generation. */
+static uint64_t generation_in(const char *text, size_t len) {
+    const size_t suffix = strlen(TLS_SITE_SUFFIX);
+    uint64_t generation = 0;
+
+    if (len <= suffix || memcmp(text + len - suffix, TLS_SITE_SUFFIX, suffix) != 0) {
+        return 0;
+    }
+    for (; *text >= '0' && *text <= '9' && generation <= TLS_GENERATION_MAX; text++) {
+        generation = 10 * generation + (uint64_t)(*text - '0');
+    }
+    return *text == '.' && generation <= TLS_GENERATION_MAX ? generation : 0;
+}
+
 static void look_at(const GENERAL_NAME *name, struct names *names) {
     static const char suffix[] = TLS_REGION_SUFFIX;
     const size_t suffix_len = sizeof(suffix) - 1;
@@ -55,6 +70,9 @@ static void look_at(const GENERAL_NAME *name, struct names *names) {
     text = (const char *)ASN1_STRING_get0_data(value);
     len = (size_t)ASN1_STRING_length(value) - suffix_len;
     if (memcmp(text + len, suffix, suffix_len) != 0) {
+        const uint64_t generation = generation_in(text, len + suffix_len);
+
+        names->generation = generation > names->generation ? generation : names->generation;
         return;
     }
     if (node_in(text, len, &names->node)) {
@@ -96,6 +114,7 @@ bool tls_name_of(const X509 *cert, struct tls_name *ret) {
         ret->region[names.region_len] = '\0';
         ret->node = names.n_nodes == 1 ? names.node : 0;
         ret->is_witness = names.is_witness;
+        ret->generation = names.generation;
     }
     GENERAL_NAMES_free(all);
     ERR_clear_error();
@@ -138,6 +157,12 @@ bool tls_peer_is_witness(const struct ssl_st *session) {
     return peer_name(session, &name) && name.is_witness;
 }
 
+uint64_t tls_peer_generation(const struct ssl_st *session) {
+    struct tls_name name;
+
+    return peer_name(session, &name) ? name.generation : 0;
+}
+
 struct tls_label tls_region_label(const char *region, bool is_witness) {
     struct tls_label label;
 
@@ -163,6 +188,13 @@ enum errc tls_cert_name(const char *cert_path, struct tls_name *ret, struct err 
             err_set(err, ERR_INVALID_PARAMETER, "%s: the certificate names no region", cert_path);
     }
     return errc;
+}
+
+uint64_t tls_cert_generation(const char *cert_path) {
+    struct tls_name name;
+    struct err ignored;
+
+    return tls_cert_name(cert_path, &name, &ignored) == OK ? name.generation : 0;
 }
 
 enum errc tls_cert_expiry(const char *cert_path, int64_t *ret, struct err *err) {

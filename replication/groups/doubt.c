@@ -149,11 +149,38 @@ static bool is_lost(const struct remembered_group *group, const struct doubt_fac
             (!left->config->is_deleted && left->config->version < group->version));
 }
 
+/* A group of a whole account goes on answering for a removed member's name. That region is then
+ * outside a protected deployment, like a new one, and a balancer must not send it those clients. */
+static void note_removal(struct doubt *doubt, const struct doubt_facts *facts, uint64_t id) {
+    AUTO(group_release) Redoubt__Group *left = NULL;
+    const Redoubt__Group *group = groups_find_id(facts->groups, id);
+
+    group = group == NULL && view_left_group(facts->view, id, &left) == OK ? left : group;
+    if (group != NULL && !group->config->is_deleted && group->config->prefix[0] == '\0' &&
+        !config_is_of_identities(group->config) && group_keeps_name(group->config, doubt->region)) {
+        doubt->is_new = true;
+        region_list_add(doubt->protected_names, REGION_LIST, doubt->region);
+        (void)snprintf(doubt->sponsor, sizeof(doubt->sponsor), "%s", group->epoch->region);
+    }
+}
+
+/* The identities do not count, because a removed member leaves their group a little later. */
+static bool has_group_of_secrets(const struct doubt_facts *facts) {
+    for (size_t i = 0; facts->groups != NULL && i < facts->groups->n_items; i++) {
+        if (!facts->groups->items[i]->is_leaving &&
+            !config_is_of_identities(facts->groups->items[i]->config)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns true if a group is lost. It stays in the list until all of its members have denied it. */
 static bool remember_groups(struct doubt *doubt, const struct doubt_facts *facts) {
     size_t n_lost = 0;
 
     for (size_t i = 0; i < doubt->n_groups; i++) {
+        note_removal(doubt, facts, doubt->groups[i].id);
         if (is_lost(&doubt->groups[i], facts) && any_owes(doubt, facts, doubt->groups[i].members)) {
             doubt->groups[n_lost++] = doubt->groups[i];
         }
@@ -228,7 +255,7 @@ void doubt_advance(struct doubt *doubt, const struct doubt_facts *facts) {
     doubt->went_back |= has_lost || (facts->went_back && !doubt->is_recovered);
     doubt->is_settled &= !doubt->went_back;
     doubt->is_accepted &= !has_lost && has_returning_group(facts);
-    if (doubt->n_groups > 0 || doubt->went_back ||
+    if (has_group_of_secrets(facts) || doubt->went_back ||
         (doubt->sponsor[0] == '\0' && !any_owes(doubt, facts, facts->peers))) {
         end_novelty(doubt);
     }

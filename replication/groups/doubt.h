@@ -28,7 +28,7 @@ struct doubt {
     size_t n_groups;
     bool went_back;             /* the region was restored, rebuilt or rolled back */
     char claimant[REGION_TEXT]; /* it counts this region as a member of an unknown group */
-    bool is_new;                /* the store began empty, and has not been in a group */
+    bool is_new;      /* the region has not been in a group yet, or was removed from one */
     bool is_accepted; /* the operator lets the region serve before its groups have returned */
     /* While `is_new` is set, the peers protect an account for clients that sign for these names. */
     char protected_names[REGION_LIST];
@@ -89,7 +89,10 @@ void doubt_load(const char *data, const char *region, struct doubt *ret);
 /* Appends the text of the file. */
 void doubt_write(const struct doubt *doubt, struct buf *out);
 MUSTCHECK enum errc doubt_save(const char *data, const struct buf *text, struct err *err);
-/* Records in the file of a stopped node that its store is about to go back in time. */
-MUSTCHECK enum errc doubt_note_restore(const char *data, const char *region, struct err *err);
+/* Records in the file of a stopped node that its store is about to go back in time. A site that
+ * replaces a lost one names its inviter as the `claimant`, and so serves nothing before an answer.
+ * Otherwise `claimant` is NULL. */
+MUSTCHECK enum errc doubt_note_loss(const char *data, const char *region, const char *claimant,
+                                    struct err *err);
 
 #endif

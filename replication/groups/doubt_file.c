@@ -75,12 +75,16 @@ enum errc doubt_save(const char *data, const struct buf *text, struct err *err) 
     return code == OK ? key_file_replace(path, KEY_FILE_PRIVATE, text->data, text->len, err) : code;
 }
 
-enum errc doubt_note_restore(const char *data, const char *region, struct err *err) {
+enum errc doubt_note_loss(const char *data, const char *region, const char *claimant,
+                          struct err *err) {
     struct doubt doubt;
     AUTO(buf_fini) struct buf text;
 
     buf_init(&text, LIMIT_HTTP_BODY);
     doubt_load(data, region, &doubt);
+    if (claimant != NULL) {
+        doubt_note_claim(&doubt, claimant);
+    }
     doubt.went_back = true;
     doubt.is_accepted = false;
     doubt_write(&doubt, &text);

@@ -134,6 +134,7 @@ static enum errc run_check(struct cli *cli, struct err *err) {
 
 const struct command access_commands[] = {
     {.words = "access check",
+     .works_anywhere = true,
      .summary = "Explain whether a user or role may call an action",
      .description = "Shows the decision and the policy statements that apply. For GetSecretValue "
                     "it also checks the KMS key of the current value. The exit status is 0 if the "

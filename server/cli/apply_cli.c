@@ -162,6 +162,7 @@ static enum errc run_apply(struct cli *cli, struct err *err) {
 
 const struct command apply_commands[] = {
     {.words = "apply",
+     .works_anywhere = true,
      .summary = "Make identities, settings and failover groups match a file",
      .description = "Entries that the file omits stay unchanged, and null deletes an entry. With "
                     "--dry-run the exit status is 3 if something would change.",

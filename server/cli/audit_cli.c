@@ -5,6 +5,7 @@
 #include "audit/verify.h"
 #include "base/bytes.h"
 #include "base/print.h"
+#include "server/cli/audit_trails.h"
 #include "server/command/command.h"
 #include "server/config/audit_paths.h"
 
@@ -28,7 +29,7 @@ static enum errc open_trail(struct cli *cli, bool is_region, struct audit_paths 
         return cli_usage(cli, err,
                          "name the audit files, or use --config FILE to read those of a node");
     }
-    code = is_region ? server_open(&cli->server, place, false, err)
+    code = is_region ? server_open(&cli->server, place, arg_on(cli, "all-nodes"), err)
                      : server_open_local(&cli->server, place, err);
     if (code == OK && cli->server.config != NULL) {
         audit_paths_read(cli->server.config, paths);
@@ -183,9 +184,6 @@ struct search {
     struct search_terms terms;
     bool is_table;
     struct text_table table;
-    json_t *gaps;          /* node id -> why that node's records are missing */
-    bool is_from_old_node; /* the node runs release 0.2.0, which does not report missing records */
-    char after[LIMIT_ADMIN_CURSOR + 1];
 };
 
 static bool show_line(void *arg, const struct audit_line *line) {
@@ -206,49 +204,9 @@ static bool show_line(void *arg, const struct audit_line *line) {
     return print_bytes(stdout, line->text, line->len) && print_bytes(stdout, "\n", 1);
 }
 
-static enum errc show_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
-    struct search *search = pager->arg;
-    const json_t *events = member_get(page, "events"), *missing = member_get(page, "missing");
-    const char *next = member_text(page, "next");
-
-    for (size_t i = 0; !pager->is_stopped && i < json_array_size(events); i++) {
-        const char *record = member_text(json_array_get(events, i), "record");
-        pager->is_stopped = !show_line(
-            search, &(struct audit_line){.file = "", .text = record, .len = strlen(record)});
-    }
-    /* If several pages report a node as missing, keep the first reason: it is the most specific. */
-    for (size_t i = 0; i < json_array_size(missing); i++) {
-        const json_t *gap = json_array_get(missing, i);
-        if (json_object_get(search->gaps, member_text(gap, "node")) == NULL) {
-            member_set(search->gaps, member_text(gap, "node"),
-                       json_string(member_text(gap, "why")));
-        }
-    }
-    if (missing == NULL) {
-        search->is_from_old_node = true;
-        /* On a large trail, release 0.2.0 can return a cursor that does not advance. Stop then,
-         * because the search would never end. */
-        pager->is_stopped =
-            pager->is_stopped || (search->after[0] != '\0' && strcmp(next, search->after) >= 0);
-    }
-    (void)snprintf(search->after, sizeof(search->after), "%s", next);
-    return OK;
-}
-
-/* Warns about missing records. Returns true if there was nothing to warn about. */
-static bool print_gaps(const struct search *search) {
-    const char *node;
-    json_t *why;
-
-    json_object_foreach(search->gaps, node, why) {
-        print(stderr, "redoubt: the result lacks records of node %s: %s\n", node,
-              json_string_value(why));
-    }
-    if (search->is_from_old_node) {
-        print(stderr, "redoubt: the result may be incomplete, because the node that answered runs "
-                      "an older release. Run the search on an upgraded node.\n");
-    }
-    return json_object_size(search->gaps) == 0 && !search->is_from_old_node;
+static bool show_record(void *search, const char *record) {
+    return show_line(search,
+                     &(struct audit_line){.file = "", .text = record, .len = strlen(record)});
 }
 
 /* Returns whether standard error goes to the same pipe or file as standard output. */
@@ -261,6 +219,14 @@ static bool are_outputs_merged(void) {
            out.st_ino == errors.st_ino;
 }
 
+static bool has_groups(struct cli *cli) {
+    AUTO(json_text_release) json_t *list = NULL;
+    struct err ignored;
+
+    return server_call(&cli->server, "ListFailoverGroups", NULL, &list, &ignored) == OK &&
+           json_array_size(member_get(list, "groups")) > 0;
+}
+
 static void print_other_nodes(struct cli *cli) {
     AUTO(json_text_release) json_t *status = NULL;
     struct err ignored;
@@ -270,6 +236,9 @@ static void print_other_nodes(struct cli *cli) {
     if (!has_answered) {
         print(stderr, "redoubt: these are the records of this node only. The server did not "
                       "answer, so the region may have other nodes with their own records.\n");
+    } else if (json_array_size(nodes) == 1 && has_groups(cli)) {
+        print(stderr, "redoubt: these are the records of this node only. Add --all-nodes to search "
+                      "the other members of its failover groups too.\n");
     } else if (json_array_size(nodes) > 1) {
         print(stderr, "redoubt: these are the records of this node only. Add --all-nodes to search "
                       "the other nodes too:");
@@ -284,7 +253,6 @@ static void print_other_nodes(struct cli *cli) {
 
 static enum errc run_search(struct cli *cli, struct err *err) {
     const bool is_region = arg_on(cli, "all-nodes") || arg_given(cli, "endpoint");
-    AUTO(json_text_release) json_t *gaps = json_object();
     struct search search = {.terms = {.since = json_string_value(member_get(cli->request, "since")),
                                       .until = json_string_value(member_get(cli->request, "until")),
                                       .user = arg_text(cli, "user"),
@@ -292,19 +260,15 @@ static enum errc run_search(struct cli *cli, struct err *err) {
                                       .secret = arg_text(cli, "secret"),
                                       .error = arg_text(cli, "error"),
                                       .request = arg_text(cli, "request")},
-                            .is_table = arg_on(cli, "table"),
-                            .gaps = gaps};
-    struct pager pager = {.operation = "LookupEvents",
-                          .list = "events",
-                          .is_silent = true,
-                          .on_page = show_page,
-                          .arg = &search};
+                            .is_table = arg_on(cli, "table")};
     struct audit_paths paths;
     enum errc code = open_trail(cli, is_region, &paths, err);
+    struct audit_trails trails = {
+        .has_members = arg_on(cli, "all-nodes"), .record_cb = show_record, .arg = &search};
 
     text_table_init(&search.table, "TIME,EVENT,SECRET,USER,FROM,ERROR");
     if (code == OK) {
-        code = is_region ? pager_run(cli, &pager, err)
+        code = is_region ? audit_trails_read(cli, &trails, err)
                          : each_line(cli, &paths, show_line, &search, err);
     }
     if (search.table.cells.failed) {
@@ -314,9 +278,17 @@ static enum errc run_search(struct cli *cli, struct err *err) {
     }
     text_table_end(&search.table, code == OK && search.is_table ? stdout : NULL);
     (void)fflush(stdout); /* so that warnings appear after the records */
-    if (code == OK && !print_gaps(&search)) {
+    if (code == OK && !audit_trails_print_gaps(&trails)) {
         cli->status = EXIT_FAILURE;
     }
+    if (code == OK && !trails.has_members && trails.other_members[0] != '\0' &&
+        (search.is_table || !are_outputs_merged())) {
+        print(stderr,
+              "redoubt: other members of this region's failover groups have their own records. Add "
+              "--all-nodes to search them too: %s\n",
+              trails.other_members);
+    }
+    json_decref(trails.gaps);
     /* Warn that other nodes have their own records, unless the warning would end up in the JSON
      * output, as with `redoubt audit search 2>&1`. */
     if (code == OK && !is_region && cli->server.config != NULL &&
@@ -340,25 +312,28 @@ static enum errc check_search(struct cli *cli, struct err *err) {
 
 const struct command audit_commands[] = {
     {.words = "audit search",
-     .summary = "Search the audit trail of this node or of the whole region",
-     .args =
-         ARGS(FILES_OR_NODE,
-              OPT(ARG_ENDPOINT, "endpoint", "URL", "Search all nodes of the region at this URL",
-                  .group = 1),
-              OPT_SIGNING, OPT_SWITCH("all-nodes", "Search all nodes of the local node's region"),
-              OPT(ARG_TIME, "since", "TIME", "Only records from this time on", .member = "since"),
-              OPT(ARG_TIME, "until", "TIME", "Only records up to this time", .member = "until"),
-              OPT(ARG_TEXT, "user", "USER", "Only this caller: a name, ARN, account or access key",
-                  .member = "user"),
-              OPT(ARG_TEXT, "event", "NAME", "Only this event, such as GetSecretValue",
-                  .member = "event"),
-              OPT(ARG_SECRET, "secret", "NAME|ARN", "Only this secret", .member = "secret"),
-              OPT(ARG_TEXT, "error", "CODE|any", "Only requests that failed with this error",
-                  .member = "error"),
-              OPT(ARG_TEXT, "request", "ID", "Only this request", .member = "request_id"),
-              OPT_SWITCH("table", "Print a table", .group = 2),
-              OPT_SWITCH("json", "Print each record as a line of JSON, which is the default",
-                         .group = 2)),
+     .summary = "Search the audit trail of this node, or of its region and failover groups",
+     .args = ARGS(
+         FILES_OR_NODE,
+         OPT(ARG_ENDPOINT, "endpoint", "URL", "Search all nodes of the region at this URL",
+             .group = 1),
+         OPT_SIGNING,
+         OPT_SWITCH(
+             "all-nodes",
+             "Search all nodes of the region, and of the other members of its failover groups"),
+         OPT(ARG_TIME, "since", "TIME", "Only records from this time on", .member = "since"),
+         OPT(ARG_TIME, "until", "TIME", "Only records up to this time", .member = "until"),
+         OPT(ARG_TEXT, "user", "USER", "Only this caller: a name, ARN, account or access key",
+             .member = "user"),
+         OPT(ARG_TEXT, "event", "NAME", "Only this event, such as GetSecretValue",
+             .member = "event"),
+         OPT(ARG_SECRET, "secret", "NAME|ARN", "Only this secret", .member = "secret"),
+         OPT(ARG_TEXT, "error", "CODE|any", "Only requests that failed with this error",
+             .member = "error"),
+         OPT(ARG_TEXT, "request", "ID", "Only this request", .member = "request_id"),
+         OPT_SWITCH("table", "Print a table", .group = 2),
+         OPT_SWITCH("json", "Print each record as a line of JSON, which is the default",
+                    .group = 2)),
      .example = "--all-nodes --secret app/db --since '2 hours ago' --table",
      .check = check_search,
      .run = run_search},

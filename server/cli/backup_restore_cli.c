@@ -10,6 +10,7 @@
 #include "replication/groups/doubt.h"
 #include "server/cli/backup_source.h"
 #include "server/command/age_text.h"
+#include "server/config/replacement_files.h"
 #include "server/config/stored_settings.h"
 #include "server/node/local_node.h"
 #include "state/settle.h"
@@ -59,6 +60,11 @@ static enum errc prepare(struct restore *restore, struct err *err) {
     enum errc code = local_node_open(config, NODE_ID_CERTIFICATE_OR_RANDOM, &restore->node, err);
 
     root_source_read(config->root_key, config->passphrase, &restore->root);
+    if (code == OK && restore->source.former_key != NULL) {
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "the restored node needs its root key at every start. Name the file in "
+                       "[keys] root_key instead of --root-key");
+    }
     if (code == OK && restore->source.recovery_key != NULL && restore->root.kind != ROOT_FILE) {
         code = err_set(err, ERR_INVALID_PARAMETER,
                        "with --recovery-key, [keys] root_key must name a file, because the "
@@ -128,6 +134,8 @@ static enum errc put_in_place(struct restore *restore, struct err *err) {
     engine_close(restore->present);
     restore->present = NULL;
     CRASHPOINT(RESTORE_BUILT);
+    code =
+        code == OK ? replacement_go_alone(restore->node.config->data, restore->node.id, err) : code;
     if (code == OK) {
         code = folder_remove(store, err);
     }
@@ -167,7 +175,7 @@ static enum errc restore_region(struct restore *restore, struct err *err) {
         code = finish_store(restore, err);
     }
     if (code == OK) {
-        code = doubt_note_restore(restore->node.config->data, restore->node.config->region, err);
+        code = doubt_note_loss(restore->node.config->data, restore->node.config->region, NULL, err);
     }
     if (code == OK) {
         code = put_in_place(restore, err);

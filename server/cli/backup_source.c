@@ -29,7 +29,8 @@ static enum errc take_typed(const struct root_source *source, struct root_keys *
     return code;
 }
 
-static enum errc fetch_roots(const struct config *config, struct recovered *ret, struct err *err) {
+static enum errc fetch_roots(const char *place, const char *passphrase, struct recovered *ret,
+                             struct err *err) {
     struct root_keys *keys = locked_new(sizeof(*keys));
     struct root_source source;
     enum errc code;
@@ -37,10 +38,10 @@ static enum errc fetch_roots(const struct config *config, struct recovered *ret,
     if (keys == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    root_source_read(config->root_key, config->passphrase, &source);
+    root_source_read(place, passphrase, &source);
     code = root_source_is_typed(&source) ? take_typed(&source, keys, err)
                                          : root_source_fetch(&source, NULL, keys, err);
-    for (size_t i = 0; code == OK && i < keys->n; i++) {
+    for (size_t i = 0; code == OK && i < keys->n && ret->n < ARRAY_LEN(ret->roots); i++) {
         memcpy(ret->roots[ret->n].key, keys->keys[i], KEYRING_KEY);
         keyring_root_id(keys->keys[i], ret->roots[ret->n++].id);
     }
@@ -123,9 +124,13 @@ enum errc backup_source_open(struct backup_source *source, struct err *err) {
     code = repository_open(&repository, &source->repository, err);
     if (code == OK && source->recovery_key != NULL) {
         code = recover_roots(source, err);
-    } else if (code == OK && fetch_roots(config, source->roots, &why) != OK) {
+    } else if (code == OK &&
+               fetch_roots(config->root_key, config->passphrase, source->roots, &why) != OK) {
         code = err_set(err, why.code, "%s. If the root key is lost, use --recovery-key FILE",
                        why.message);
+    }
+    if (code == OK && source->former_key != NULL) {
+        code = fetch_roots(source->former_key, "", source->roots, err);
     }
     if (code == OK) {
         code = hold(source, 0, source->roots->n - 1);
@@ -227,7 +232,8 @@ enum errc backup_source_close(struct backup_source *source, enum errc code, stru
         const struct err why = *err;
         code = err_set(err, code, "%s. %s", why.message,
                        source->recovery_key == NULL
-                           ? "Provide that root key in [keys] root_key, or use --recovery-key FILE"
+                           ? "Provide that root key in [keys] root_key, or use --recovery-key "
+                             "FILE. For a former key's file, use --root-key FILE"
                            : "This recovery key does not decrypt that root key. Leave out "
                              "--recovery-key, and provide the key in [keys] root_key");
     } else if (code == ERR_RESOURCE_NOT_FOUND && is_empty(source)) {

@@ -12,21 +12,25 @@
         OPT(ARG_FOLDER, "from", "TARGET",                                                          \
             "Read this folder or s3://BUCKET/PREFIX instead of [backup] target"),                  \
         OPT(ARG_FILE, "recovery-key", "FILE",                                                      \
-            "Decrypt with this private recovery key instead of the root key")
+            "Decrypt with this private recovery key instead of the root key",                      \
+            .keeps_abbreviations = true),                                                          \
+        OPT(ARG_FILE, "root-key", "FILE",                                                          \
+            "Decrypt with this file too, such as the root key of a replaced site")
 #define BACKUP_AT                                                                                  \
     OPT(ARG_TIME, "at", "TIME", "Restore the state of this time instead of the latest state")
 /* The initializer of a struct backup_source for a command with BACKUP_SOURCE_OPTIONS. */
 #define BACKUP_SOURCE_OF(cli)                                                                      \
     {                                                                                              \
         .config = (cli)->server.config, .from = arg_text(cli, "from"),                             \
-        .recovery_key = arg_text(cli, "recovery-key")                                              \
+        .recovery_key = arg_text(cli, "recovery-key"), .former_key = arg_text(cli, "root-key")     \
     }
 
 struct backup_source {
-    /* The caller sets the next three members and zeroes the rest. The pointers are borrowed. */
+    /* The caller sets the next four members and zeroes the rest. The pointers are borrowed. */
     const struct config *config;
     const char *from;         /* the target, or NULL for [backup] target */
     const char *recovery_key; /* a private key's file, or NULL to use [keys] root_key */
+    const char *former_key;   /* a further root key's file, or NULL */
 
     struct keyring *keyring;
     struct repository *repository;

@@ -30,7 +30,8 @@ static enum errc create_peer_certificate(struct cli *cli, struct err *err) {
                                     .ca_key_path = arg_text(cli, "ca-key"),
                                     .region = arg_text(cli, "region"),
                                     .node = arg_id(cli, "node"),
-                                    .is_witness = arg_on(cli, "witness")};
+                                    .is_witness = arg_on(cli, "witness"),
+                                    .generation = (uint64_t)arg_number(cli, "generation")};
 
     return tls_pair_create(&order, arg_text(cli, "cert"), arg_text(cli, "key"), err);
 }
@@ -68,7 +69,12 @@ const struct command credential_commands[] = {
      .summary = "Create the certificate of a region, or of one of its nodes",
      .args = ARGS(OPT_AUTHORITY, OPT(ARG_REGION, "region", "NAME", "The region", IS_REQUIRED),
                   OPT(ARG_ID, "node", "ID", "The node, as `redoubt node id` prints it"),
-                  OPT_SWITCH("witness", "The region is a witness"), OPT_NEW_PAIR),
+                  OPT_SWITCH("witness", "The region is a witness"),
+                  OPT(ARG_NUMBER, "generation", "N",
+                      "The generation of a site that has replaced a lost one, as `redoubt status "
+                      "--json` shows it",
+                      .min = 0, .max = TLS_GENERATION_MAX),
+                  OPT_NEW_PAIR),
      .example = "--ca-cert ca.crt --ca-key ca.key --region us-east-1 --cert n.crt --key n.key",
      .run = create_peer_certificate},
     {.words = "region api-cert",

@@ -544,6 +544,7 @@ static enum errc run_delete(struct cli *cli, struct err *err) {
 
 const struct command failover_group_commands[] = {
     {.words = "failover-group create",
+     .works_anywhere = true,
      .summary = "Keep all secrets with a prefix in several regions, with a movable primary",
      .description = "The command checks every member first, and then waits for the first copy. "
                     "Existing replicas are adopted. Keys with the same alias and functions with "
@@ -619,6 +620,7 @@ const struct command failover_group_commands[] = {
                 "us-east-1=alias/a,eu-west-1=alias/b",
      .run = run_update},
     {.words = "failover-group delete",
+     .works_anywhere = true,
      .summary = "Delete a group, and keep its secrets as ordinary primaries and replicas",
      .args = ARGS(OPERAND_NAME, OPT_SERVER,
                   OPT_SWITCH("force", "If the primary does not answer, let this region leave",

@@ -189,6 +189,7 @@ static enum errc run_conflicts(struct cli *cli, struct err *err) {
 
 const struct command group_conflict_commands[] = {
     {.words = "failover-group conflicts",
+     .works_anywhere = true,
      .summary = "List, restore or discard the changes that a failover has lost",
      .description = "A region that returns after a failover keeps the changes that only it had. "
                     "They are never served, and never expire. The list covers all members, and "

@@ -49,6 +49,7 @@ static enum errc run_test(struct cli *cli, struct err *err) {
 
 const struct command group_drill_commands[] = {
     {.words = "failover-group test",
+     .works_anywhere = true,
      .summary = "Check whether each member of a group could take over, and change nothing",
      .description =
          "Each member checks its lag, its level, its copy of the identities, and the KMS keys, "

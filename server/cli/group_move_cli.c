@@ -1,14 +1,17 @@
 /* `redoubt switchover` and `redoubt failover`: move failover groups and the identities' home. */
 #include "base/limits.h"
+#include "base/pause.h"
 #include "base/print.h"
 #include "base/world.h"
 #include "server/command/command.h"
 #include "server/command/progress.h"
+#include "storage/groups/groups.h"
 
 #include <string.h>
 
 /* A handover that has not begun by its own deadline ends. The rest is for the last page. */
 enum { MOVE_MS = LIMIT_GROUP_HANDOVER_MS + 30 * 1000 };
+enum { IDENTITIES_MS = 10 * 1000, POLL_MS = 100 };
 
 struct moves {
     const char *operation;
@@ -18,6 +21,10 @@ struct moves {
 
 static bool is_failover(const struct cli *cli) {
     return strcmp(cli->command->words, "failover") == 0;
+}
+
+static bool goes_on_alone(const struct cli *cli) {
+    return is_failover(cli) && arg_on(cli, "alone") && !arg_on(cli, "dry-run");
 }
 
 /* --- One group --- */
@@ -95,6 +102,40 @@ static json_t *refusal_of(const char *group, const struct err *err) {
     return answer;
 }
 
+/* A group that has a majority keeps its options. */
+static enum errc go_on_alone(struct cli *cli, const char *group, json_t *answer, struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("group", group);
+    AUTO(json_text_release) json_t *state = NULL;
+    enum errc code = server_retry(&cli->server, "DescribeFailoverGroup", request, &state, err);
+
+    if (code != OK || !member_is(state, "acks", "majority") || member_bool(state, "has_majority")) {
+        return code;
+    }
+    member_set_text(request, "acks", "1");
+    code = server_retry(&cli->server, "UpdateFailoverGroup", request, NULL, err);
+    member_set(answer, "note",
+               json_sprintf("%s now acknowledges writes alone, and no failover is automatic. "
+                            "When the members are back or replaced, set the options again, for "
+                            "example with `redoubt protect`.",
+                            arg_text(cli, "to")));
+    return code;
+}
+
+/* The identities take the options of their model by themselves. `status` reports it if they fail
+ * to. */
+static void await_identities(struct cli *cli) {
+    AUTO(json_text_release) json_t *request = MEMBERS("group", IDENTITY_GROUP);
+    AUTO(json_text_release) json_t *state = NULL;
+    const uint64_t until_ms = world_mono_ms(world_system()) + IDENTITIES_MS;
+    struct err ignored;
+
+    while (server_call(&cli->server, "DescribeFailoverGroup", request, &state, &ignored) == OK &&
+           json_is_false(member_get(state, "has_majority")) &&
+           world_mono_ms(world_system()) < until_ms) {
+        pause_for(POLL_MS, NULL);
+    }
+}
+
 static void move_group(struct cli *cli, struct moves *moves, const char *group) {
     AUTO(json_text_release)
     json_t *request = MEMBERS("group", group, "region", arg_text(cli, "to"), "unreachable",
@@ -107,6 +148,9 @@ static void move_group(struct cli *cli, struct moves *moves, const char *group) 
     enum errc code = server_retry(&cli->server, moves->operation, request, &answer, &err);
 
     code = code == OK ? await_move(cli, moves, request, answer, &err) : code;
+    if (code == OK && goes_on_alone(cli)) {
+        code = go_on_alone(cli, group, answer, &err);
+    }
     if (code != OK) {
         json_decref(answer);
         answer = refusal_of(group, &err);
@@ -209,6 +253,9 @@ static enum errc move_all(struct cli *cli, struct moves *moves, struct err *err)
         cli_sentence(cli, "{region} is a member of no failover group, so no secret moves.", NULL);
     }
     move_home(cli, moves);
+    if (goes_on_alone(cli) && moves->n_refused == 0) {
+        await_identities(cli);
+    }
     return OK;
 }
 
@@ -264,7 +311,10 @@ const struct command group_move_commands[] = {
                     "Without a majority it needs --accept-data-loss.\nA primary that waits for "
                     "lost members after a restart or during a switchover takes writes again after "
                     "a failover to itself.",
-     .args = ARGS(OPT_MOVE, OPT_SWITCH("accept-data-loss", "Go on even if changes may be missing"),
+     .args = ARGS(OPT_MOVE,
+                  OPT_SWITCH("accept-data-loss", "Go on even if changes may be missing",
+                             .keeps_abbreviations = true),
+                  OPT_SWITCH("alone", "Then set --acks 1 for each group that has no majority"),
                   OPT_DRY_RUN, OPT_JSON),
      .example = "--to eu-west-1 --dry-run\n--to eu-west-1 --accept-data-loss",
      .run = run_move},

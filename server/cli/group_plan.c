@@ -325,30 +325,44 @@ static void plan_creation(json_t *plan, const char *name, const json_t *wanted) 
     }
 }
 
-/* Members are added before others are removed, so that the group is never weaker than at the end. A
- * new region may need the new mappings, and a witness needs a majority. */
-static void plan_members(json_t *plan, const char *name, const json_t *present,
-                         const json_t *wanted) {
-    const json_t *regions = member_get(wanted, "regions"), *had = member_get(present, "regions");
-    const json_t *witnesses = member_get(wanted, "witnesses");
-    const size_t first = json_array_size(plan);
+static void plan_removals(json_t *plan, const char *name, const json_t *present,
+                          const json_t *wanted) {
+    const json_t *regions = member_get(wanted, "regions");
 
-    plan_each(plan, name, "--add-region", regions, had);
-    add_mappings(json_array_size(plan) > first ? json_array_get(plan, first) : UPDATE(plan, name),
-                 present, wanted);
-    drop_if_empty(plan);
-    if (differs(present, wanted, "acks") && member_is(wanted, "acks", "majority")) {
-        (void)UPDATE(plan, name, "--acks", "majority");
-    }
-    plan_each(plan, name, "--add-witness", witnesses, member_get(present, "witnesses"));
     if (member_bool(present, "automatic") && json_is_false(member_get(wanted, "automatic"))) {
         (void)UPDATE(plan, name, "--no-automatic");
     }
     if (json_array_size(regions) > 0 && !texts_have(regions, member_text(present, "primary"))) {
         (void)PLAN_STEP(plan, "switchover", "--group", name, "--to", text_at(regions, 0));
     }
-    plan_each(plan, name, "--remove-region", had, regions);
-    plan_each(plan, name, "--remove-witness", member_get(present, "witnesses"), witnesses);
+    plan_each(plan, name, "--remove-region", member_get(present, "regions"), regions);
+    plan_each(plan, name, "--remove-witness", member_get(present, "witnesses"),
+              member_get(wanted, "witnesses"));
+}
+
+/* Members are added before others are removed, so that the group is never weaker than at the end. A
+ * new region may need the new mappings, and a witness needs a majority. The majority is turned on
+ * after the removals, because lost members would count against it. */
+static void plan_members(json_t *plan, const char *name, const json_t *present,
+                         const json_t *wanted) {
+    const bool gains_majority =
+        differs(present, wanted, "acks") && member_is(wanted, "acks", "majority");
+    const size_t first = json_array_size(plan);
+
+    plan_each(plan, name, "--add-region", member_get(wanted, "regions"),
+              member_get(present, "regions"));
+    add_mappings(json_array_size(plan) > first ? json_array_get(plan, first) : UPDATE(plan, name),
+                 present, wanted);
+    drop_if_empty(plan);
+    if (gains_majority) {
+        plan_removals(plan, name, present, wanted);
+        (void)UPDATE(plan, name, "--acks", "majority");
+    }
+    plan_each(plan, name, "--add-witness", member_get(wanted, "witnesses"),
+              member_get(present, "witnesses"));
+    if (!gains_majority) {
+        plan_removals(plan, name, present, wanted);
+    }
 }
 
 void group_plan_change(json_t *plan, const char *name, const json_t *present,

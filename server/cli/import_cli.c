@@ -176,6 +176,7 @@ static enum errc run_files(struct cli *cli, struct err *err) {
 
 const struct command import_commands[] = {
     {.words = "import aws",
+     .works_anywhere = true,
      .summary = "Import secrets from AWS Secrets Manager or a compatible service",
      .description =
          "Secrets keep their versions, labels, tags, resource policy and account. Credentials are "
@@ -191,6 +192,7 @@ const struct command import_commands[] = {
      .example = "'app/*' --region us-east-1 --dry-run",
      .run = run_aws},
     {.words = "import vault",
+     .works_anywhere = true,
      .summary = "Import secrets with all versions from HashiCorp Vault or OpenBao",
      .args =
          ARGS(OPT(ARG_TEXT, "from", "URL", "Vault's address, instead of $VAULT_ADDR"),
@@ -200,16 +202,19 @@ const struct command import_commands[] = {
      .example = "--mount kv --path team --prefix vault/",
      .run = run_vault},
     {.words = "import env",
+     .works_anywhere = true,
      .summary = "Import each variable of a .env file as a secret",
      .args = ARGS(FILES, PREFIX, AS_ONE, IMPORT_OPTIONS),
      .example = ".env --prefix shop/",
      FORMAT(SECRET_FILE_ENV)},
     {.words = "import json",
+     .works_anywhere = true,
      .summary = "Import the members of a JSON object, or the output of the AWS CLI",
      .args = ARGS(FILES, PREFIX, AS_ONE, IMPORT_OPTIONS),
      .example = "secrets.json --as shop/settings",
      FORMAT(SECRET_FILE_JSON)},
     {.words = "import csv",
+     .works_anywhere = true,
      .summary = "Import the rows of a CSV file, such as a password manager's export",
      .args = ARGS(FILES, PREFIX,
                   OPT(ARG_TEXT, "columns", "TITLE,...", "Column titles, if the file has no header"),
@@ -217,11 +222,13 @@ const struct command import_commands[] = {
      .example = "passwords.csv --prefix team/ --dry-run",
      FORMAT(SECRET_FILE_CSV)},
     {.words = "import kubernetes",
+     .works_anywhere = true,
      .summary = "Import Kubernetes Secret manifests in YAML or JSON",
      .args = ARGS(FILES, PREFIX, IMPORT_OPTIONS),
      .example = "secrets.yaml --prefix cluster/",
      FORMAT(SECRET_FILE_KUBERNETES)},
     {.words = "import file",
+     .works_anywhere = true,
      .summary = "Import an encrypted file that 'export secrets --out' has written",
      .args = ARGS(
          FILES,

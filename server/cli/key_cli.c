@@ -146,6 +146,7 @@ const struct command key_commands[] = {
      .run = call_and_show,
      .operation = "RotateRootKey"},
     {.words = "key end-sessions",
+     .works_anywhere = true,
      .summary = "Invalidate all temporary credentials, in every region",
      .description = "This replaces the keys that protect session tokens.",
      .args = ARGS(OPT_SERVER, OPT_JSON),

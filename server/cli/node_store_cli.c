@@ -88,7 +88,11 @@ static void note_moved(const char *path) {
 }
 
 static enum errc rebuild(struct cli *cli, const struct local_node *node, struct err *err) {
-    return join_again(node, arg_text(cli, "address"), cli->is_json ? note_moved : print_moved, err);
+    const char *address = arg_text(cli, "address");
+    const enum errc code = join_check_majority(node, address, err);
+
+    return code == OK ? join_again(node, address, cli->is_json ? note_moved : print_moved, err)
+                      : code;
 }
 
 static enum errc check_recover(struct cli *cli, struct err *err) {
@@ -106,13 +110,12 @@ static enum errc recover(struct cli *cli, const struct local_node *node, struct 
     const enum errc code = local_node_recover(node, err);
 
     if (code == OK) {
-        print(stderr, "\n*** This node is now the only member of its region.\n"
-                      "*** Writes that only the other nodes had stored are LOST.\n"
-                      "*** The other nodes must NEVER start again with their present data: they "
-                      "could form a\n"
-                      "*** second region with the same name. Delete the `store` folder in their "
-                      "data folders\n"
-                      "*** now, and let them join again when this node runs.\n\n");
+        print(stderr,
+              "\n*** This node is now the only member of its region.\n"
+              "*** Writes that only the other nodes had stored are LOST.\n"
+              "*** The other nodes stop as soon as they reach this one. If they start while it\n"
+              "*** is down, they can form a second region with the same name. Delete the `store`\n"
+              "*** folder in their data folders, and let them join again when this node runs.\n\n");
     }
     return code;
 }

@@ -322,6 +322,7 @@ static enum errc run_protect(struct cli *cli, struct err *err) {
 
 const struct command protect_commands[] = {
     {.words = "protect",
+     .works_anywhere = true,
      .summary = "Protect all secrets and KMS keys of an account against the loss of a site",
      .description =
          "Plans one failover group for the whole account in all regions, with a majority and "

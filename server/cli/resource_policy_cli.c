@@ -67,6 +67,7 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
 
 const struct command resource_policy_commands[] = {
     {.words = "resource-policy lockouts",
+     .works_anywhere = true,
      .summary = "List the secrets whose resource policy locks everybody out, with the reason",
      .args = ARGS(OPT_SERVER, OPT_ACCOUNT, OPT_JSON),
      .example = "--account 123456789012",

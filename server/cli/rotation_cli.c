@@ -321,6 +321,7 @@ static enum errc run_now(struct cli *cli, struct err *err) {
 
 const struct command rotation_commands[] = {
     {.words = "rotation status",
+     .works_anywhere = true,
      .summary = "List the next rotations and their state",
      .args = ARGS(OPERAND_SECRET("Show only this secret, even if its rotation is off", IS_OPTIONAL),
                   OPT_SERVER, OPT_OWNER,
@@ -331,6 +332,7 @@ const struct command rotation_commands[] = {
      .check = check_status,
      .run = run_status},
     {.words = "rotation run",
+     .works_anywhere = true,
      .summary = "Rotate a secret now, with its configured function",
      .args =
          ARGS(OPERAND_SECRET("The secret's name or ARN"), OPT_SERVER, OPT_OWNER,
@@ -341,6 +343,7 @@ const struct command rotation_commands[] = {
      .example = "app/db --wait",
      .run = run_now},
     {.words = "rotation history",
+     .works_anywhere = true,
      .summary = "Show a secret's recent rotations, the latest first",
      .args = ARGS(OPERAND_SECRET("The secret's name or ARN"), OPT_SERVER, OPT_OWNER, OPT_JSON),
      .example = "app/db",

@@ -248,7 +248,16 @@ static void print_losses(const struct overview *overview, FILE *out) {
     for (size_t i = 0; i < overview->n_losses; i++) {
         print_loss(overview, i, out);
     }
-    print(out, "\n");
+}
+
+static void print_summary(const struct overview *overview, FILE *out) {
+    const struct overview_summary *summary = &overview->summary;
+
+    colour_set(out, summary->is_contained ? COLOUR_YELLOW : COLOUR_RED);
+    print(out, "%s", summary->happened);
+    colour_set(out, COLOUR_NONE);
+    print(out, "%s%s\nNext: %s\n", summary->clients[0] != '\0' ? " " : "", summary->clients,
+          summary->next);
 }
 
 static void print_finding(const struct overview *overview, const struct overview_problem *finding,
@@ -313,10 +322,19 @@ static enum errc run_status(struct cli *cli, struct err *err) {
     if (cli->is_json) {
         out_json(cli, response);
     } else {
-        print_losses(&overview, cli->out);
+        const bool has_outage = overview.summary.happened[0] != '\0';
+
+        (has_outage ? print_summary : print_losses)(&overview, cli->out);
+        if (overview.has_losses) {
+            print(cli->out, "\n");
+        }
         print_nodes(&overview, cli->out);
         print_links(&overview, cli->out);
         print_groups(&overview, cli->out);
+        if (has_outage) {
+            print(cli->out, "\n");
+            print_losses(&overview, cli->out);
+        }
         print_problems(&overview, cli->out);
     }
     if (!overview.has_notices) {
@@ -332,12 +350,14 @@ const struct command status_commands[] = {
     {.words = "status",
      .works_anywhere = true,
      .summary = "Show the state of all regions, and a fix for each problem",
-     .description = "The report begins with what the loss of each site would cost. Urgent problems "
-                    "are marked with !!, other problems with ! and notices with -. "
-                    "Run a suggested command in the region that has the problem, unless its step "
-                    "names another place.\n"
-                    "Exits with 0 if there is no problem, with 3 if there is one, and with 1 if "
-                    "the server cannot be queried. Set NO_COLOR to turn colours off.",
+     .description =
+         "The report begins with what the loss of each site would cost. If a site is down, it "
+         "begins with what that means for clients, and with the next step. Urgent problems "
+         "are marked with !!, other problems with ! and notices with -. "
+         "Run a suggested command in the region that has the problem, unless its step "
+         "names another place.\n"
+         "Exits with 0 if there is no problem, with 3 if there is one, and with 1 if "
+         "the server cannot be queried. Set NO_COLOR to turn colours off.",
      .args = ARGS(OPT_SERVER, OPT_WATCH, OPT_JSON),
      .example = "--watch",
      .run = run_status},

@@ -1,6 +1,7 @@
 #include "server/config/config.h"
 
 #include "base/ini_file.h"
+#include "crypto/tls/tls.h"
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
 #include "server/config/renewed_files.h"
@@ -48,6 +49,19 @@ static enum errc add_peer(struct config *config, const char *region, char *addre
     struct peer *peer = &config->peers[config->n_peers];
 
     setting_drop_blanks(address);
+    char *mark = cloud_address_is(address) ? NULL : strstr(address, PEER_GENERATION_MARK);
+    uint64_t generation = 0;
+
+    if (mark != NULL) {
+        const char *digits = mark + strlen(PEER_GENERATION_MARK);
+
+        generation = strtoull(digits, NULL, 10);
+        if (digits[strspn(digits, "0123456789")] != '\0' || generation == 0 ||
+            generation > TLS_GENERATION_MAX) {
+            return refuse(err, "peers", region, "the generation must be a positive number");
+        }
+        *mark = '\0';
+    }
     if (!region_name_is_valid(region)) {
         return refuse(err, "peers", region, "must be a region name such as us-east-1");
     }
@@ -72,6 +86,7 @@ static enum errc add_peer(struct config *config, const char *region, char *addre
     }
     peer->region = strdup(region);
     peer->address = strdup(address);
+    peer->generation = generation;
     CHECK(peer->region != NULL && peer->address != NULL);
     config->n_peers++;
     return OK;
@@ -346,7 +361,8 @@ bool config_peers_equal(const struct config *a, const struct config *b) {
     for (size_t i = 0; i < a->n_peers; i++) {
         for (size_t j = 0; j < b->n_peers; j++) {
             found += strcmp(a->peers[i].region, b->peers[j].region) == 0 &&
-                     strcmp(a->peers[i].address, b->peers[j].address) == 0;
+                     strcmp(a->peers[i].address, b->peers[j].address) == 0 &&
+                     a->peers[i].generation == b->peers[j].generation;
         }
     }
     return found == a->n_peers && found == b->n_peers;

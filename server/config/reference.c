@@ -69,8 +69,8 @@ const char reference_peers[] =
     "    [peers]\n"
     "    us-west-2 = 192.0.2.7:7500,192.0.2.8:7500\n\n"
     "A line for the node's own region is ignored, so all regions can share one list. A value that "
-    "begins with `aws:` names a region of AWS Secrets Manager (docs/moving.md). A change needs a "
-    "restart.\n";
+    "begins with `aws:` names a region of AWS Secrets Manager (docs/moving.md). `redoubt join` "
+    "appends `/generation=N` for a site that has replaced a lost one. A change needs a restart.\n";
 
 void reference_describe(const struct setting *setting, struct reference_row *ret) {
     static const char *const reloads[] = {[CHANGE_RESTART] = "no",

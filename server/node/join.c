@@ -1,5 +1,6 @@
 #include "server/node/join.h"
 
+#include "api/protocol/admin_wire.h"
 #include "api/status/node_report.h"
 #include "base/bytes.h"
 #include "base/crashpoint.h"
@@ -23,6 +24,7 @@
 enum {
     DAMAGED_MAX = 1000,
     REASON = 512,
+    HTTP_NOT_LEADER = 421,
     CALL_MS = LIMIT_ADMIN_MS + 10 * 1000,
     TOKEN_FILE = 4096, /* bytes; enough for one line in any encoding */
 };
@@ -429,6 +431,57 @@ static enum errc rejoin(const struct local_node *node, const struct contacts *co
     }
     wipe(token, sizeof(token));
     return code;
+}
+
+/* Returns false unless the member completes a linearizable read, or refuses it for another reason
+ * than the lack of a leader. A node that was removed is refused, and counts for no majority. */
+static bool has_leader(const struct config *config, const char *address, struct err *err) {
+    static const char read[] =
+        "POST /v1/groups/list HTTP/1.1\r\nHost: node\r\nContent-Length: 2\r\n\r\n{}";
+    AUTO(buf_fini) struct buf body;
+    struct join_call call = {.address = address,
+                             .region = config->region,
+                             .ca_path = config->peer_ca,
+                             .cert_path = config->peer_cert,
+                             .key_path = config->peer_key,
+                             .method = "POST",
+                             .path = ADMIN_FORWARD_PATH,
+                             .body = &body,
+                             .timeout_ms = CALL_MS};
+
+    buf_init(&body, sizeof(read));
+    buf_append_str(&body, read);
+    const bool has_answered = join_call_run(&call, err) == OK;
+
+    if (has_answered) {
+        (void)join_refusal(&call, err);
+    }
+    buf_fini(&call.answer);
+    return has_answered && call.status < 500 && call.status != HTTP_NOT_LEADER;
+}
+
+enum errc join_check_majority(const struct local_node *node, const char *address, struct err *err) {
+    struct contacts contacts = {.n = 0};
+    char store[PATH_MAX];
+    struct err why;
+    enum errc code = check_certificate(node, node->config->peer_cert, err);
+
+    code = code == OK ? find_contacts(node, address, &contacts, err) : code;
+    code = code == OK ? local_node_store_path(node, store, err) : code;
+    if (code != OK || !is_there(store)) {
+        return code;
+    }
+    for (size_t i = 0; i < contacts.n; i++) {
+        if (has_leader(node->config, contacts.addresses[i], &why)) {
+            return OK;
+        }
+    }
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "nothing was changed, because the other nodes of %s have no leader (%.300s). The "
+        "region may need this node's store for a majority. Start this node again if it can "
+        "run, and bring the missing nodes back first",
+        node->config->region, why.message);
 }
 
 /* The old store is moved before the request is sent: once the region treats this node as empty, the

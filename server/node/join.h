@@ -32,6 +32,10 @@ struct join_options {
 };
 MUSTCHECK enum errc join_region(const struct local_node *node, const struct join_options *options,
                                 struct err *err);
+/* Fails if the node has a store, and the other members have no majority without it. That store may
+ * be the only way for the region to get one again. */
+MUSTCHECK enum errc join_check_majority(const struct local_node *node, const char *address,
+                                        struct err *err);
 /* Moves the store aside and rejoins the region with an empty store. Without an `address`, the last
  * known members are tried. `moved_cb` receives the new path of the old store. */
 MUSTCHECK enum errc join_again(const struct local_node *node, const char *address,

@@ -7,6 +7,7 @@
 #include "crypto/tls/tls.h"
 #include "server/config/member_list.h"
 #include "server/config/node_identity.h"
+#include "server/config/replacement_files.h"
 #include "storage/checkpoint/checkpoint.h"
 #include "storage/open.h"
 
@@ -146,6 +147,7 @@ enum errc local_node_recover(const struct local_node *node, struct err *err) {
     enum errc code = local_node_address(node, false, own, err);
 
     code = code == OK ? local_node_open_store(node, &engine, err) : code;
+    code = code == OK ? replacement_go_alone(node->config->data, node->id, err) : code;
     code = code == OK ? node_force_single(engine, node->id, own, err) : code;
     engine_close(engine);
     return code;

@@ -1,5 +1,6 @@
 #include "server/setup/announce.h"
 
+#include "api/peer/introductions.h"
 #include "base/print.h"
 #include "crypto/tls/tls.h"
 #include "net/peer_regions.h"
@@ -28,7 +29,7 @@ static enum errc introduce(const struct config *config, const json_t *peer, cons
                                  .ca_path = config->peer_ca,
                                  .cert_path = config->peer_cert,
                                  .key_path = config->peer_key,
-                                 .path = "/v1/regions/introduce",
+                                 .path = INTRODUCE_PATH,
                                  .timeout_ms = CALL_MS};
         (void)snprintf(address, sizeof(address), "%.*s", (int)len, at);
         code = join_post(&call, request, NULL, err);
@@ -40,7 +41,7 @@ static enum errc introduce(const struct config *config, const json_t *peer, cons
 }
 
 void announce_to_peers(const struct config *config, const json_t *peers, const json_t *request,
-                       const char *ca_sha256) {
+                       const char *ca_sha256, bool is_passed_on) {
     const char *region = member_text(request, "region");
     const char *addresses = member_text(request, "addresses");
     const char *option = peer_addresses_are_of_witness(addresses) ? " --witness"
@@ -56,8 +57,14 @@ void announce_to_peers(const struct config *config, const json_t *peers, const j
         const bool is_needed = !member_bool(peer, "witness") || option[0] == '\0';
 
         /* Isolated peers are not told of the new region, which would otherwise trust them fully. */
-        if (is_needed && region_row_is_trusted(peer) &&
-            introduce(config, peer, request, &why) != OK) {
+        const enum errc code = is_needed && region_row_is_trusted(peer) && strcmp(name, region) != 0
+                                   ? introduce(config, peer, request, &why)
+                                   : OK;
+
+        if (is_passed_on && (code == ERR_UNAVAILABLE || code == ERR_OUTCOME_UNKNOWN)) {
+            print(stderr, "redoubt: %s does not answer. It learns of %s when it is back.\n", name,
+                  region);
+        } else if (code != OK) {
             print(stderr,
                   "redoubt: could not announce %s to %s: %s\n"
                   "When both regions are up, run this on a node of %s:\n"

@@ -2,6 +2,7 @@
 
 #include "base/ini_file.h"
 #include "crypto/root_key/root_source.h"
+#include "server/config/settings.h"
 
 #include <stdio.h>
 #include <sys/stat.h>
@@ -18,6 +19,7 @@ static const char *const not_inherited[] = {
 struct inheriting {
     struct setup *setup;
     const char *config_path;
+    bool is_shared_only;
 };
 
 static bool is_regular(const char *path) {
@@ -43,6 +45,11 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     const char *value = given->value;
     char name[NAME], path[CONFIG_TEXT];
 
+    const struct setting *setting = setting_find(given->section, given->key);
+
+    if (inheriting->is_shared_only && (setting == NULL || setting->change != CHANGE_SHARED)) {
+        return OK;
+    }
     (void)snprintf(name, sizeof(name), "%s %s", given->section, given->key);
     for (size_t i = 0; i < ARRAY_LEN(not_inherited); i++) {
         if (strcmp(name, not_inherited[i]) == 0) {
@@ -88,8 +95,57 @@ static enum errc add_root_key(struct setup *setup, const struct config *config, 
 }
 
 enum errc inherit_settings(struct setup *setup, const struct config *config, struct err *err) {
-    struct inheriting inheriting = {setup, config->path};
+    struct inheriting inheriting = {setup, config->path, false};
     const enum errc code = add_root_key(setup, config, err);
 
     return code == OK ? ini_file_read(config->path, on_setting, &inheriting, err) : code;
+}
+
+enum errc inherit_shared_settings(struct setup *setup, const struct config *config,
+                                  struct err *err) {
+    return ini_file_read(config->path, on_setting, &(struct inheriting){setup, config->path, true},
+                         err);
+}
+
+/* A stored setting can name any file, and must not take one of this machine's keys along. */
+static bool is_own_file(const struct setup *setup, const struct config *config, const char *path,
+                        const char *name) {
+    const char *const names[] = {SETUP_CONFIG, SETUP_ROOT_KEY, SETUP_CREDENTIALS, SETUP_CA_KEY,
+                                 SETUP_ADMIN_ENV};
+    const char *const paths[] = {config->root_key,
+                                 config->passphrase,
+                                 config->peer_ca_key,
+                                 config->credentials,
+                                 config->configured[CERTIFICATE_API].key,
+                                 config->configured[CERTIFICATE_PEER].key};
+    bool is_own = setup_find(setup, SETUP_PUBLIC, name) != NULL ||
+                  setup_find(setup, SETUP_PRIVATE, name) != NULL;
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        is_own = is_own || strcmp(name, names[i]) == 0;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        is_own = is_own || strstr(paths[i], path) != NULL;
+    }
+    return is_own;
+}
+
+enum errc inherit_stored_files(struct setup *setup, const struct config *config, struct err *err) {
+    char text[CONFIG_TEXT], beside[CONFIG_TEXT];
+    enum errc code = OK;
+
+    for (size_t i = 0; code == OK && i < settings_len; i++) {
+        const char *path = setting_text(&settings_table[i], config, text);
+        const char *slash = strrchr(path, '/');
+
+        if (settings_table[i].type->is_path &&
+            (config->sources[i] == SOURCE_ALL || config->sources[i] == SOURCE_REGION) &&
+            slash != NULL && slash[1] != '.' &&
+            ini_file_beside(config->path, slash + 1, beside, sizeof(beside)) &&
+            strcmp(beside, path) == 0 && is_regular(path) &&
+            !is_own_file(setup, config, path, slash + 1)) {
+            code = setup_add_file(setup, SETUP_PRIVATE, slash + 1, path, err);
+        }
+    }
+    return code;
 }

@@ -91,7 +91,10 @@ static enum errc make_deployment(struct site *site, const struct init *init, str
     setup_add_text(setup, SETUP_SETTING, "peer ca_key", SETUP_CA_KEY);
     setup_add_text(setup, SETUP_FACT, "account", init->account);
     setup_add_text(setup, SETUP_SETTING, "identity home", init->region);
-    return code == OK ? setup_add_node(setup, init->region, init->hosts, ca, ca_key, err) : code;
+    const struct tls_order order = {
+        .ca_cert_path = ca, .ca_key_path = ca_key, .region = init->region};
+
+    return code == OK ? setup_add_node(setup, order, init->hosts, err) : code;
 }
 
 static void print_made(const struct cli *cli, const struct site *site, const struct init *init) {

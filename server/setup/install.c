@@ -6,6 +6,7 @@
 #include "crypto/root_key/root_source.h"
 #include "crypto/sigv4/credentials.h"
 #include "crypto/tls/tls.h"
+#include "replication/groups/doubt.h"
 #include "server/cli/client_env.h"
 #include "server/dev/probe.h"
 #include "server/node/join.h"
@@ -191,6 +192,7 @@ static enum errc put_admin_env(struct site *site, const char *region,
 /* --- the store --- */
 
 static enum errc begin_store(struct site *site, const struct setup *setup, struct err *err) {
+    const char *inviter = setup_find(setup, SETUP_FACT, "replaces");
     char fingerprint[65], ca[PATH_MAX];
     const struct join_options join = {.address = setup_find(setup, SETUP_FACT, "member"),
                                       .token = setup_find(setup, SETUP_FACT, "token"),
@@ -207,6 +209,9 @@ static enum errc begin_store(struct site *site, const struct setup *setup, struc
     if (code == OK) {
         code = join.token != NULL ? join_region(&node, &join, err)
                                   : local_node_bootstrap(&node, NULL, err);
+    }
+    if (code == OK && inviter != NULL && !config->is_witness) {
+        code = doubt_note_loss(config->data, config->region, inviter, err);
     }
     act_as_self();
     config_free(config);

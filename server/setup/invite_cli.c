@@ -1,6 +1,7 @@
 /* `redoubt invite`: builds the settings and files of each new machine (setup.h) and stores them on
  * this node. Prints the command line with which the machine fetches them. */
 #include "api/invitations.h"
+#include "api/status/overview_judge.h"
 #include "base/ini_file.h"
 #include "base/print.h"
 #include "cluster/raft/transport/member.h"
@@ -13,8 +14,10 @@
 #include "server/setup/announce.h"
 #include "server/setup/inherit.h"
 #include "server/setup/invitation.h"
+#include "server/setup/lost_site.h"
 #include "server/setup/site.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -23,6 +26,7 @@ enum { GUESTS = 16 };
 struct guest {
     char region[LIMIT_REGION_NAME + 1];
     bool is_new_region, is_witness;
+    uint64_t generation;
     bool is_skipped; /* it exists, and the command has --if-missing */
     const char *hosts;
     struct setup_address address;
@@ -32,10 +36,12 @@ struct invite {
     struct cli *cli;
     const struct config *config;
     const char *ca_key;
-    bool is_isolated;
+    bool is_isolated, replaces;
+    struct overview overview;        /* read only with `replaces` */
     struct credentials *credentials; /* owned; has no keys if the node has no credentials file */
     char usual_ca_key[PATH_MAX];
     json_t *status, *regions; /* owned; the responses of ReadNode and ListRegions */
+    json_t *audience;         /* owned; the rows of `regions` that are told of new regions */
     struct invitation common; /* the fields that all invitations share; the secret is not set */
     struct guest guests[GUESTS];
     size_t n;
@@ -48,7 +54,53 @@ static bool member_at(const struct invite *invite, size_t i, struct member_addre
     return member_address_parse(member_text(member, "address"), ret) == OK;
 }
 
+/* Returns the row of ListRegions, or NULL. */
+static const json_t *find_peer(const struct invite *invite, const char *region) {
+    const json_t *row;
+    size_t i;
+
+    json_array_foreach(member_get(invite->regions, "regions"), i, row) {
+        if (member_is(row, "name", region)) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
 /* --- checking the request --- */
+
+/* A generation is a time, so that two sites that each invite a replacement choose different ones. A
+ * name that has had a generation needs a later one, also after its removal. */
+static void choose_generation(const struct invite *invite, struct guest *guest) {
+    const uint64_t known = (uint64_t)member_int(find_peer(invite, guest->region), "generation");
+    const uint64_t now_s = (uint64_t)world_wall_ms(world_system()) / 1000;
+
+    if (!guest->is_new_region) {
+        guest->generation = tls_cert_generation(invite->config->peer_cert);
+    } else if (invite->replaces || known != 0) {
+        guest->generation = now_s > known ? now_s : known + 1;
+    }
+}
+
+static enum errc check_replacement(const struct invite *invite, struct guest *guest,
+                                   struct err *err) {
+    const json_t *row = find_peer(invite, guest->region);
+
+    if (!guest->is_new_region || !region_row_is_trusted(row)) {
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "--replace needs REGION=HOST, and %s is not a witness or a trusted peer of %s. "
+            "`redoubt region list` shows them",
+            guest->region, invite->config->region);
+    }
+    if (guest->is_witness && !member_bool(row, "witness")) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "%s is a full site, so a witness cannot replace it", guest->region);
+    }
+    guest->is_witness = member_bool(row, "witness");
+    return lost_site_check(&invite->overview, guest->region,
+                           member_text(invite->regions, "identity_home"), err);
+}
 
 static enum errc read_guest(const struct invite *invite, struct guest *guest, struct err *err) {
     const char *word = guest->hosts, *sign = strchr(word, '=');
@@ -108,13 +160,13 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
     }
     json_array_foreach(member_get(invite->regions, "regions"), i, row) {
         /* A new machine may take the place of a lost witness, which has nothing of its own. */
-        if (guest->is_new_region && member_is(row, "name", guest->region) &&
+        if (guest->is_new_region && !invite->replaces && member_is(row, "name", guest->region) &&
             !member_bool(row, "removed") &&
             !(guest->is_witness && member_bool(row, "witness") &&
               !arg_on(invite->cli, "if-missing"))) {
             (void)err_set(err, ERR_RESOURCE_EXISTS,
                           "region %s already exists: to add nodes, run `redoubt invite` on its "
-                          "first machine.",
+                          "first machine. If the site is lost, add --replace to keep its name.",
                           guest->region);
             return err_advise(err, ADVICE_REGION_EXISTS, invite->config->region, "region remove %s",
                               guest->region);
@@ -179,6 +231,13 @@ static enum errc read_nodes(struct invite *invite, struct server *server, struct
     return code;
 }
 
+static enum errc read_overview(struct invite *invite, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    const enum errc code = server_call(&invite->cli->server, "ReadStatus", NULL, &response, err);
+
+    return code == OK ? members_read(response, &overview_json, &invite->overview, err) : code;
+}
+
 /* Checks the request, and reads the state of the region. Changes nothing. */
 static enum errc check_request(struct invite *invite, struct err *err) {
     struct server *server = &invite->cli->server;
@@ -198,10 +257,13 @@ static enum errc check_request(struct invite *invite, struct err *err) {
     code = code == OK ? find_own_address(invite, err) : code;
     code = code == OK ? root_credentials_load(invite->config, &invite->credentials, err) : code;
     code = code == OK && invite->is_isolated ? region_check_isolation(server, err) : code;
+    code = code == OK && invite->replaces ? read_overview(invite, err) : code;
     for (size_t i = 0; code == OK && i < invite->n; i++) {
         struct guest *guest = &invite->guests[i];
 
-        code = check_guest(invite, guest, err);
+        choose_generation(invite, guest);
+        code = invite->replaces ? check_replacement(invite, guest, err) : OK;
+        code = code == OK ? check_guest(invite, guest, err) : code;
         guest->is_skipped = code == ERR_RESOURCE_EXISTS && arg_on(invite->cli, "if-missing");
         code = guest->is_skipped ? OK : code;
     }
@@ -224,24 +286,31 @@ static enum errc add_for_node(const struct invite *invite, struct setup *setup, 
     return code;
 }
 
-static void add_peer(struct setup *setup, const char *region, const char *addresses, size_t len) {
+/* The first entry for a region wins. */
+static void add_peer(struct setup *setup, const char *region, bool is_witness,
+                     const char *addresses, uint64_t generation) {
     char name[sizeof("peers ") + LIMIT_REGION_NAME];
+    AUTO(buf_fini) struct buf value;
 
+    buf_init(&value, LIMIT_INVITATION);
+    buf_printf(&value, "%s%s", is_witness ? WITNESS_PREFIX : "", addresses);
+    if (generation != 0) {
+        buf_printf(&value, PEER_GENERATION_MARK "%" PRIu64, generation);
+    }
     (void)snprintf(name, sizeof(name), "peers %.*s", LIMIT_REGION_NAME, region);
-    setup_add(setup, SETUP_SETTING, name, addresses, len);
+    setup->entries.failed = setup->entries.failed || value.failed;
+    setup_add(setup, SETUP_SETTING, name, value.data, value.len);
 }
 
 /* Adds a row of ListRegions. A witness and an isolated region need to know no witness. */
 static void add_known_peer(const struct invite *invite, const struct guest *guest,
                            const json_t *row, struct setup *setup) {
     const bool is_witness = member_bool(row, "witness");
-    AUTO(buf_fini) struct buf addresses;
 
-    buf_init(&addresses, LIMIT_INVITATION);
-    buf_printf(&addresses, "%s%s", is_witness ? WITNESS_PREFIX : "", member_text(row, "addresses"));
-    setup->entries.failed = setup->entries.failed || addresses.failed;
-    if (region_row_is_trusted(row) && !(is_witness && (guest->is_witness || invite->is_isolated))) {
-        add_peer(setup, member_text(row, "name"), (const char *)addresses.data, addresses.len);
+    if (region_row_is_trusted(row) && !member_is(row, "name", guest->region) &&
+        !(is_witness && (guest->is_witness || invite->is_isolated))) {
+        add_peer(setup, member_text(row, "name"), is_witness, member_text(row, "addresses"),
+                 (uint64_t)member_int(row, "generation"));
     }
 }
 
@@ -265,38 +334,47 @@ static void add_own_region(const struct invite *invite, struct setup *setup) {
                        setup_address_text(&invite->guests[i].address, SETUP_PEER, text));
         }
     }
+    buf_append_u8(&list, '\0');
     setup->entries.failed = setup->entries.failed || list.failed;
-    add_peer(setup, invite->config->region, (const char *)list.data, list.len);
+    add_peer(setup, invite->config->region, false, list.failed ? "" : (const char *)list.data,
+             tls_cert_generation(invite->config->peer_cert));
     buf_fini(&list);
 }
 
 static enum errc add_for_region(const struct invite *invite, const struct guest *guest,
                                 struct setup *setup, struct err *err) {
     const bool is_trusted = !invite->is_isolated && !guest->is_witness;
+    const char *home = invite->config->identity_home;
     char text[LIMIT_ADDRESS + 1];
     const json_t *row;
     size_t i;
 
-    if (is_trusted && invite->config->identity_home[0] != '\0') {
-        setup_add_text(setup, SETUP_SETTING, "identity home", invite->config->identity_home);
+    /* A new store whose setting names its own region would begin as the home of no identities. */
+    if (is_trusted && home[0] != '\0') {
+        setup_add_text(setup, SETUP_SETTING, "identity home",
+                       invite->replaces && strcmp(home, guest->region) == 0
+                           ? member_text(invite->regions, "identity_home")
+                           : home);
+    }
+    if (invite->replaces) {
+        setup_add_text(setup, SETUP_FACT, "replaces", invite->config->region);
     }
     add_own_region(invite, setup);
-    json_array_foreach(member_get(invite->regions, "regions"), i, row) {
-        add_known_peer(invite, guest, row, setup);
-    }
     for (const struct guest *other = invite->guests; other < invite->guests + invite->n; other++) {
         if (other->is_new_region && other != guest && !other->is_skipped &&
             !(guest->is_witness && other->is_witness)) {
-            char address[sizeof(WITNESS_PREFIX) + LIMIT_ADDRESS];
-
-            (void)snprintf(address, sizeof(address), "%s%s",
-                           other->is_witness ? WITNESS_PREFIX : "",
-                           setup_address_text(&other->address, SETUP_PEER, text));
-            add_peer(setup, other->region, address, strlen(address));
+            add_peer(setup, other->region, other->is_witness,
+                     setup_address_text(&other->address, SETUP_PEER, text), other->generation);
         }
+    }
+    json_array_foreach(member_get(invite->regions, "regions"), i, row) {
+        add_known_peer(invite, guest, row, setup);
     }
     if (!is_trusted) {
         return OK;
+    }
+    if (invite->replaces && inherit_shared_settings(setup, invite->config, err) != OK) {
+        return err->code;
     }
     /* If this server has no [peer] ca_key, only root may read the key in the new region too. */
     if (invite->config->peer_ca_key[0] == '\0') {
@@ -337,16 +415,22 @@ static enum errc add_credentials(const struct invite *invite, struct setup *setu
 static enum errc make_setup(const struct invite *invite, const struct guest *guest,
                             struct setup *setup, struct err *err) {
     const struct config *config = invite->config;
-    enum errc code = (guest->is_witness ? setup_add_witness : setup_add_node)(
-        setup, guest->region, guest->hosts, config->peer_ca, invite->ca_key, err);
+    const struct tls_order order = {.ca_cert_path = config->peer_ca,
+                                    .ca_key_path = invite->ca_key,
+                                    .region = guest->region,
+                                    .generation = guest->generation};
+    enum errc code =
+        (guest->is_witness ? setup_add_witness : setup_add_node)(setup, order, guest->hosts, err);
 
     code = code == OK ? setup_add_file(setup, SETUP_PUBLIC, SETUP_CA, config->peer_ca, err) : code;
     code = code == OK && !guest->is_witness ? add_credentials(invite, setup, err) : code;
-    if (code != OK) {
-        return code;
+    if (code == OK) {
+        code = guest->is_new_region ? add_for_region(invite, guest, setup, err)
+                                    : add_for_node(invite, setup, err);
     }
-    return guest->is_new_region ? add_for_region(invite, guest, setup, err)
-                                : add_for_node(invite, setup, err);
+    return code == OK && !guest->is_witness && !invite->is_isolated
+               ? inherit_stored_files(setup, config, err)
+               : code;
 }
 
 /* --- the invitations --- */
@@ -398,7 +482,8 @@ static enum errc print_line(struct cli *cli, const struct guest *guest,
         return OK;
     }
     print(stdout, "# On %s, %s %s (good once, for an hour):\n", guest->address.host,
-          guest->is_witness      ? "for the witness"
+          arg_on(cli, "replace") ? "for the replacement of"
+          : guest->is_witness    ? "for the witness"
           : guest->is_new_region ? "for the new region"
                                  : "for a new node of",
           guest->region);
@@ -433,22 +518,45 @@ static enum errc invite_one(const struct invite *invite, const struct guest *gue
             MEMBERS("region", guest->region, "how", invite->is_isolated ? "isolated" : "trusted");
         member_set(peer, "addresses",
                    json_sprintf("%s%s", guest->is_witness ? WITNESS_PREFIX : "", row.address));
+        member_set(peer, "invited", json_true());
+        member_set(peer, "generation", json_integer((json_int_t)guest->generation));
         code = server_call(server, "AddRegion", peer, NULL, err);
     }
     code = code == OK ? store_invitation(server, &invitation, &row, &sealed, err) : code;
     buf_fini(&sealed);
     if (code == OK && guest->is_new_region) {
-        announce_to_peers(invite->config, member_get(invite->regions, "regions"), peer,
-                          invitation.fingerprint);
+        announce_to_peers(invite->config, invite->audience, peer, invitation.fingerprint,
+                          member_int(invite->status, "level") >= LEVEL_OF_GENERATIONS);
+    }
+    if (code == OK && invite->replaces) {
+        lost_site_describe(&invite->overview, guest->region);
     }
     code = code == OK ? print_line(invite->cli, guest, &invitation, err) : code;
     wipe(&invitation, sizeof(invitation));
     return code;
 }
 
+/* A site that has just failed to answer would only delay the command. */
+static json_t *list_audience(const struct invite *invite) {
+    json_t *audience = json_array(), *row;
+    size_t i;
+
+    json_array_foreach(member_get(invite->regions, "regions"), i, row) {
+        const struct overview_region *region =
+            judge_find_region(&invite->overview, member_text(row, "name"));
+
+        if (region == NULL || region->answers || region->is_running) {
+            CHECK(json_array_append(audience, row) == 0);
+        }
+    }
+    return audience;
+}
+
 static enum errc run_invite(struct cli *cli, struct err *err) {
-    struct invite invite = {
-        .cli = cli, .ca_key = arg_text(cli, "ca-key"), .is_isolated = arg_on(cli, "isolated")};
+    struct invite invite = {.cli = cli,
+                            .ca_key = arg_text(cli, "ca-key"),
+                            .is_isolated = arg_on(cli, "isolated"),
+                            .replaces = arg_on(cli, "replace")};
     char *const *machines = arg_words(cli, "machine", &invite.n);
     const char *given = arg_text(cli, "config");
     char path[PATH_MAX];
@@ -456,6 +564,9 @@ static enum errc run_invite(struct cli *cli, struct err *err) {
 
     if (invite.n > GUESTS) {
         return cli_usage(cli, err, "invite at most %d machines at once", GUESTS);
+    }
+    if (invite.replaces && invite.is_isolated) {
+        return cli_usage(cli, err, "--replace cannot be combined with --isolated");
     }
     for (size_t i = 0; i < invite.n; i++) {
         invite.guests[i].hosts = machines[i];
@@ -466,6 +577,7 @@ static enum errc run_invite(struct cli *cli, struct err *err) {
     invite.config = cli->server.config;
     code = code == OK ? check_request(&invite, err) : code;
     if (code == OK) {
+        invite.audience = list_audience(&invite);
         out_list(cli, "invitations");
     }
     for (size_t i = 0; code == OK && i < invite.n; i++) {
@@ -479,6 +591,8 @@ static enum errc run_invite(struct cli *cli, struct err *err) {
     }
     json_decref(invite.status);
     json_decref(invite.regions);
+    json_decref(invite.audience);
+    overview_fini(&invite.overview);
     credentials_free(invite.credentials);
     return code;
 }
@@ -486,9 +600,12 @@ static enum errc run_invite(struct cli *cli, struct err *err) {
 const struct command invite_commands[] = {
     {.words = "invite",
      .summary = "Invite machines as nodes of this region, or as new regions",
-     .description = "Prints a line to paste on each machine. A line works once, within an hour. "
-                    "Further names for a machine's certificate may follow after commas. "
-                    "REGION=witness@HOST invites a witness together with other machines.",
+     .description =
+         "Prints a line to paste on each machine. A line works once, within an hour. "
+         "Further names for a machine's certificate may follow after commas. "
+         "REGION=witness@HOST invites a witness together with other machines.\nWith --replace, "
+         "a new machine takes the name of a lost site or witness, and its place in the failover "
+         "groups. The former machines are refused from then on.",
      .args = ARGS(
          OPERAND(ARG_TEXT, "machine", "[REGION=]HOST[:PORT]",
                  "A new node; with REGION=, the first node of a new region", IS_REPEATED),
@@ -501,8 +618,9 @@ const struct command invite_commands[] = {
                     "The new region is a witness: it votes in failover groups, but cannot read "
                     "their secrets",
                     .group = 1),
+         OPT_SWITCH("replace", "The machines replace lost sites or witnesses of the same names"),
          OPT_IF_MISSING("Skip the nodes and regions that exist already"), OPT_JSON),
      .example = "node2.example.org node3.example.org\neu-west-1=node4.example.org\n--witness "
-                "eu-north-1=witness.example.org",
+                "eu-north-1=witness.example.org\nus-east-1=node5.example.org --replace",
      .run = run_invite},
     {0}};

@@ -153,6 +153,8 @@ static enum errc run_join(struct cli *cli, struct err *err) {
     code = code == OK ? set_up(&site, &invitation, &setup, cli, err) : code;
     wipe(&invitation, sizeof(invitation));
     site_close(&site, code == OK);
+    const bool is_replacement = setup_find(&setup, SETUP_FACT, "replaces") != NULL;
+
     if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL &&
         !setup_is_of_witness(&setup)) {
         print(cli_notes(cli),
@@ -160,8 +162,9 @@ static enum errc run_join(struct cli *cli, struct err *err) {
               " elsewhere: without it the region's secrets are lost.\n",
               setup_find(&setup, SETUP_FACT, "region"), site.folder);
     }
-    /* An isolated region has an account of its own, and can be in no group. */
-    if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL &&
+    /* An isolated region has an account of its own, and can be in no group. A replacement is a
+     * member of the lost site's groups already. */
+    if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL && !is_replacement &&
         setup_find(&setup, SETUP_FACT, "account") == NULL) {
         print(cli_notes(cli),
               "To use it against the loss of a site, run in the region that has the "

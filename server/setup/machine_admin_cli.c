@@ -238,6 +238,7 @@ static enum errc run_revoke(struct cli *cli, struct err *err) {
 
 const struct command machine_admin_commands[] = {
     {.words = "machine invite",
+     .works_anywhere = true,
      .summary = "Print the line that enrols a machine for a role",
      .description =
          "Paste the line on the machine. It works once, and carries the endpoints of all regions "

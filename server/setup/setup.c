@@ -162,33 +162,29 @@ static enum errc add_certificate(struct setup *setup, const struct tls_order *or
     return code;
 }
 
-static struct tls_order node_order(const char *region, const char *ca, const char *ca_key) {
-    struct tls_order order = {.ca_cert_path = ca, .ca_key_path = ca_key, .region = region};
-
-    while (order.node == 0) {
-        world_random(world_system(), (uint8_t *)&order.node, sizeof(order.node));
+static void choose_node(struct tls_order *order) {
+    while (order->node == 0) {
+        world_random(world_system(), (uint8_t *)&order->node, sizeof(order->node));
     }
-    return order;
 }
 
-enum errc setup_add_witness(struct setup *setup, const char *region, const char *host,
-                            const char *ca, const char *ca_key, struct err *err) {
-    struct tls_order order = node_order(region, ca, ca_key);
-
+enum errc setup_add_witness(struct setup *setup, struct tls_order order, const char *host,
+                            struct err *err) {
+    choose_node(&order);
     order.is_witness = true;
-    setup_add_text(setup, SETUP_FACT, "region", region);
+    setup_add_text(setup, SETUP_FACT, "region", order.region);
     setup_add(setup, SETUP_FACT, "address", host, strcspn(host, ","));
     setup_add_text(setup, SETUP_SETTING, "node witness", "true");
     return add_certificate(setup, &order, "node.crt", "node.key", err);
 }
 
-enum errc setup_add_node(struct setup *setup, const char *region, const char *hosts, const char *ca,
-                         const char *ca_key, struct err *err) {
-    struct tls_order order = node_order(region, ca, ca_key);
+enum errc setup_add_node(struct setup *setup, struct tls_order order, const char *hosts,
+                         struct err *err) {
     struct buf names;
     enum errc code;
 
-    setup_add_text(setup, SETUP_FACT, "region", region);
+    choose_node(&order);
+    setup_add_text(setup, SETUP_FACT, "region", order.region);
     setup_add(setup, SETUP_FACT, "address", hosts, strcspn(hosts, ","));
     buf_init(&names, TLS_HOSTS_MAX);
     code = write_hosts(&names, hosts, err);

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/errc.h"
 #include "base/limits.h"
+#include "crypto/tls/tls.h"
 
 enum {
     SETUP_PORT = 7400, /* the API's default port; the next three values are offsets from it */
@@ -48,7 +49,8 @@ struct setup {
 
 enum setup_kind {
     SETUP_FACT = 'n', /* "region" and "address" of the new node; "member" and "token" for joining a
-                         region; "account" if a root access key must be created */
+                         region; "account" if a root access key must be created; "replaces" with the
+                         inviting region, if the new site takes the place of a lost one */
     SETUP_SETTING = 's', /* a setting; the entry's name is "SECTION KEY" */
     SETUP_PUBLIC = 'p',  /* a file that anybody may read */
     SETUP_PRIVATE = 'k', /* a file that only the server and the administrator may read */
@@ -78,13 +80,13 @@ const char *setup_find(const struct setup *setup, enum setup_kind kind, const ch
 
 /* Adds the region, the address, and the peer and API certificates for a random node id. `hosts`
  * lists the names for the API certificate, separated by commas. The first name is the node's
- * address. */
-MUSTCHECK enum errc setup_add_node(struct setup *setup, const char *region, const char *hosts,
-                                   const char *ca, const char *ca_key, struct err *err);
+ * address. `order` has the authority, the region and the generation. */
+MUSTCHECK enum errc setup_add_node(struct setup *setup, struct tls_order order, const char *hosts,
+                                   struct err *err);
 
 /* Adds the region, the address and the peer certificate of a witness, which has no API. */
-MUSTCHECK enum errc setup_add_witness(struct setup *setup, const char *region, const char *host,
-                                      const char *ca, const char *ca_key, struct err *err);
+MUSTCHECK enum errc setup_add_witness(struct setup *setup, struct tls_order order, const char *host,
+                                      struct err *err);
 static inline bool setup_is_of_witness(const struct setup *setup) {
     return setup_find(setup, SETUP_SETTING, "node witness") != NULL;
 }

@@ -8,6 +8,7 @@
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/groups/groups.h"
 
 #include <string.h>
 
@@ -68,6 +69,15 @@ void peer_set_apply(struct txn *txn, const struct apply_context *context,
                given->name);
         return;
     }
+    if (given->has_generation && given->generation < peer->generation) {
+        return; /* the addresses are those of a site that was replaced in the meantime */
+    }
+    if (given->generation != 0 && context->level >= LEVEL_OF_GENERATIONS) {
+        FIELD_SET(peer, generation, given->generation);
+    }
+    if (given->invited && context->level >= LEVEL_OF_GENERATIONS) {
+        FIELD_SET(peer, invited, true);
+    }
     if (given->addresses != NULL) {
         text_set(&peer->addresses, given->addresses);
         text_set(&peer->learned, NULL); /* the name may now refer to a different region */
@@ -111,6 +121,9 @@ static bool forget_peer(struct txn *txn, const struct apply_context *context,
     removed.name = peer->name;
     removed.has_removed = true;
     removed.removed = true;
+    removed.has_generation = peer->has_generation;
+    removed.generation = peer->generation;
+    removed.has_invited = removed.invited = peer->invited;
     if (context->level >= LEVEL_OF_PEER_MARKS) {
         removed.has_isolated = peer->has_isolated;
         removed.isolated = peer->isolated;

@@ -123,15 +123,24 @@ class Machine:
         self.pid = eventually(self.first_process, SECONDS, what=f"{self.name}'s systemd")
 
     def replace(self):
-        """Destroys the machine, and boots a bare one with the same name and address."""
+        """Boots a bare machine with the same name and address. The former disk is kept for swap_disks."""
         self.switch_off()
         kept = {name: (self.folder / "upper/etc" / name).read_text() for name in ("hosts", "hostname")}
-        shutil.rmtree(self.folder)
-        for part in ("upper/etc", "work", "root"):
-            (self.folder / part).mkdir(parents=True)
+        shutil.rmtree(self.folder / "former", ignore_errors=True)
+        (self.folder / "upper").rename(self.folder / "former")
+        shutil.rmtree(self.folder / "work/work")
+        (self.folder / "upper/etc").mkdir(parents=True)
         for name, text in kept.items():
             (self.folder / "upper/etc" / name).write_text(text)
         self.switch_on()
+        self.wait()
+
+    def swap_disks(self):
+        """Boots the machine that `replace` has put aside, and puts the present one aside."""
+        self.switch_off()
+        for old, new in (("upper", "swapped"), ("former", "upper"), ("swapped", "former")):
+            (self.folder / old).rename(self.folder / new)
+        self.reboot()
         self.wait()
 
     def install_build(self, *loaded):

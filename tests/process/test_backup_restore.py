@@ -114,6 +114,8 @@ def test_with_the_recovery_key_nothing_else_is_needed(world):
     restart(world, EAST)
     client.create_secret(Name="one", SecretString="text")
     eventually(lambda: "none.pub" in backup(world, EAST, "status"), what="the status says what is wrong")
+    status = [BINARY, "status", "--config", world.config(EAST)]
+    eventually(lambda: "The backups go on, but the recovery key cannot open them" in subprocess.run(status, capture_output=True, text=True).stdout)
     configure(world, EAST, target=world.target, log_interval_ms=50, recovery_key=public)
     restart(world, EAST)
     root_key = world.node_folder(EAST) / "root.key"

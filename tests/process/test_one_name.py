@@ -404,7 +404,11 @@ def test_commands_work_while_their_region_is_lost(fault):
             run(env, "failover-group", "update", GROUP, "--remove-region", EAST)
             eventually(lambda: groups.run(cluster, EUROPE, "region", "remove", EAST).returncode == 0, every=1)
         for words, statuses, shown in (("status", (0, 3), WEST), (f"failover --to {EUROPE} --dry-run", (0, 3), GROUP), ("user list", (0,), "ann"),
-                                       (f"failover-group show {GROUP}", (0,), WEST), ("user create bob", (0,), "")):
+                                       (f"failover-group show {GROUP}", (0,), WEST), ("user create bob", (0,), ""),
+                                       ("rotation status", (0,), ""), (f"rotation history {NAME}", (0,), ""),
+                                       (f"access check ann GetSecretValue {NAME}", (3,), "Denied"), ("failover-group conflicts", (0, 3), ""),
+                                       (f"machine invite web --role web --secret {NAME}", (0,), "redoubt-machine1-"),
+                                       (f"failover-group test {GROUP}", (0, 3), WEST), ("resource-policy lockouts", (0,), "")):
             with within(8, words):
                 done = subprocess.run([BINARY, *words.split()], env=env, capture_output=True, text=True)
             assert done.returncode in statuses and shown in done.stdout, done
@@ -413,6 +417,28 @@ def test_commands_work_while_their_region_is_lost(fault):
             assert f"set AWS_REGION={EUROPE}" in refusal(env, "node", "raise-level")
         with within(8, "a command with a list of endpoints"):
             assert b"bob" in run(environment(cluster, *([] if fault == "cut" else [EAST]), WEST, EUROPE), "user", "list").stdout
+
+
+def test_a_search_of_the_audit_trail_covers_all_members():
+    def search(*place):
+        words = ["audit", "search", "--all-nodes", "--event", "GetSecretValue", "--since", since, *place]
+        done = subprocess.run([BINARY, *words], env=environment(cluster, EUROPE), capture_output=True, text=True)
+        return done.returncode, [json.loads(line)["requestID"] for line in done.stdout.splitlines()], done.stderr
+
+    with deployment() as cluster:
+        time.sleep(1)
+        since, reads = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()), []
+        for region in (EAST, WEST, EUROPE, WEST, EAST):
+            reads.insert(0, (region, cluster.client(EAST, via=region).get_secret_value(SecretId=NAME)["ResponseMetadata"]["RequestId"]))
+            time.sleep(1)
+        places = ("--config", str(cluster.config(EUROPE))), ("--endpoint", cluster.endpoint(EUROPE))
+        for place in places:
+            assert search(*place) == (0, [request for _, request in reads], "")
+        cluster.kill(WEST)
+        for place in places:
+            status, found, warning = search(*place)
+            assert (status, found) == (1, [request for region, request in reads if region != WEST])
+            assert f"the result lacks records of {WEST}: it does not answer" in warning
 
 
 def test_a_console_link_works_once_at_any_node():

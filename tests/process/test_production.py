@@ -99,10 +99,10 @@ class Site:
         return [hashlib.sha256(self.machines[name].path("etc/redoubt/redoubt.conf").read_bytes()).digest() for name in names]
 
     @contextlib.contextmanager
-    def load(self):
+    def load(self, attempts=10):
         """No call may fail, and the counter must go on from the value that the last load has left."""
         program = [sys.executable, "-B", "-X", "faulthandler", pathlib.Path(__file__).with_name("production_load.py"), self.balancer.address,
-                   self.folder / "ca.crt"]
+                   self.folder / "ca.crt", str(attempts)]
         env = {"PATH": os.environ["PATH"], "AWS_EC2_METADATA_DISABLED": "true", **self.key, **self.clock.environment()}
         with subprocess.Popen(program, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=env) as process:
             first = process.stdout.readline()
@@ -217,6 +217,32 @@ def deployment(folder, has_witness=False):
             yield site, syslog
 
 
+def boot_the_burnt_site(site):
+    """The three former machines come back together, behind the balancer, so they could elect a leader and serve."""
+    def traces():
+        groups = json.loads(site.machines["west1"].run("sudo redoubt failover-group show all --json"))
+        backups = {path: path.stat().st_mtime_ns for path in (site.folder / "share/us-east-1").rglob("*") if path.is_file()}
+        return groups["primary"], groups["epoch"], site.machines["west1"].run("sudo redoubt region list --json").count("generation"), backups
+
+    def has_said_why(machine):
+        return "the site us-east-1 was replaced" in machine.attempt("sudo journalctl -u redoubt").stdout
+
+    east = [site.machines[name] for name in NODES[:3]]
+    with site.load():
+        for machine in east:
+            machine.switch_off()
+        eventually(lambda: site.status().get("summary"), 60, 0.5, "the outage")
+    before = traces()
+    with site.load(attempts=1):
+        at_once(lambda name: site.machines[name].swap_disks(), NODES[:3])
+        eventually(lambda: all(map(has_said_why, east)), 60, 0.5, "the refusals")
+        assert all(machine.attempt("sudo redoubt health").returncode != 0 for machine in east)
+    assert traces() == before
+    with site.load():
+        at_once(lambda name: site.machines[name].swap_disks(), NODES[:3])
+        site.wait_until_safe()
+
+
 def test_the_page_with_a_witness(tmp_path):
     with deployment(tmp_path, has_witness=True) as (site, _), site.load():
         for name in NODES[:3]:
@@ -238,14 +264,17 @@ def test_the_page_and_three_years(tmp_path):
             eventually(lambda: site.primary_node() != "east1", 60, 0.5, "a failover")
             site.rotate(site.primary_node())
             assert machines["web1"].run("sudo redoubt secret get 'app/db#password'") in site.passwords
+            assert "redoubt invite us-east-1=HOST --replace" in site.status()["summary"]["next"]
             for name in NODES[:3]:
                 machines[name].replace()
                 site.prepare(name)
                 reader.terminals[name] = machines[name].terminal()
-            site.follow("When a site is lost")
+        with site.load(attempts=1):
+            assert site.follow("When a site is lost") == 2 + 3  # the site is back after two commands
             site.wait_until_safe()
             site.rotate(site.primary_node())
             site.guarded.check("east1")
+        boot_the_burnt_site(site)
         for days in (370, 740, 1110):
             site.clock.move(days * DAY)
             with site.load():
@@ -258,4 +287,4 @@ def test_the_page_and_three_years(tmp_path):
         assert site.configurations(NODES[3:]) == files
         eventually(site.scraped, 60, 1, "all nodes are scraped")
         assert any(b"CertificateRenewed" in line for line in syslog.received)
-        assert {path.name for path in (tmp_path / "share").iterdir()} >= {"us-east-1", "us-east-2", "us-west-2", "eu-west-1"}
+        assert {path.name for path in (tmp_path / "share").iterdir()} >= {"us-east-1", "us-west-2", "eu-west-1"}

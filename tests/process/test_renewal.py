@@ -92,6 +92,22 @@ def test_a_region_that_is_cut_off_from_the_signer_renews_when_it_returns():
         assert not cluster.metric(WEST, "redoubt_certificate_renewal_failing")
 
 
+def test_a_region_whose_certificates_have_all_expired_renews_them():
+    """Its nodes cannot connect to each other, so it has no leader. Only one of them has the authority's key."""
+    with Cluster([EAST], nodes=3) as cluster:
+        clock = Clock(cluster.folder)
+        keep_one_signer(cluster, f"{EAST}/1")
+        cluster.start(env=clock.environment()).client(EAST).create_secret(Name="old", SecretString="value")
+        cluster.kill(EAST)
+        clock.move(1200 * DAY)
+        cluster.start(env=clock.environment(), wait=False)
+        eventually(lambda: len(left := days_left(cluster)) == 3 and min(left) > 700, 90, 0.5)
+        with clock.signing():
+            assert cluster.client(EAST, retries=5).get_secret_value(SecretId="old")["SecretString"] == "value"
+        revived = {row["userIdentity"]["principalId"] for row in records(cluster) if row["eventName"] == "ReviveCertificate"}
+        assert revived == {cluster.node_id(f"{EAST}/{number}") for number in (0, 2)}
+
+
 def test_nothing_outlives_the_authority_and_its_end_is_announced():
     """The API shares the node's certificate here."""
     with TlsCluster([EAST]) as cluster:

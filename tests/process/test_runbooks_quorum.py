@@ -2,11 +2,12 @@
 import random
 import shutil
 import signal
+import subprocess
 
 import botocore.exceptions
 import pytest
 
-from cluster import eventually
+from cluster import BINARY, eventually
 from runbook import REGION, SEED, Load, assert_same_on, join, members, new_token, put_some, region, stale_client, status, wait_voter
 
 pytestmark = pytest.mark.never_repeated("a check for lost data")
@@ -92,6 +93,38 @@ def test_lost_quorum(three):
 
     restore_older_copy(three, lost[0], survivor)
     assert assert_same_on(three, nodes)["some/2"][1] == "today"
+
+
+def test_a_rebuild_leaves_a_store_that_the_majority_needs(three):
+    down, sound, _ = three.nodes_of(REGION)
+    put_some(three, 1)
+    three.kill(down)
+    three.kill(sound, signal.SIGTERM)
+    assert "nothing was changed" in three.node_command(sound, "rebuild", fails=True)
+    three.start(sound)
+    write(three, sound, "with the same store")
+    assert not list(three.node_data(sound).glob("store.*"))
+
+
+def test_the_former_nodes_stop_after_a_recovery(three):
+    """Together they have a majority of the former group, and a later term."""
+    survivor, *lost = three.nodes_of(REGION)
+    put_some(three, 1)
+    three.kill(survivor, signal.SIGTERM)
+    three.wait_leader(REGION)
+    three.kill(REGION)
+    three.node_command(survivor, "recover", "--force-single", "yes-i-lose-what-others-have")
+    three.start(survivor)
+    write(three, survivor, "after the recovery")
+    servers = [subprocess.Popen([BINARY, "server", "--config", three.config(node)], stderr=subprocess.PIPE, text=True) for node in lost]
+    try:
+        for server in servers:
+            assert "has gone on without this node" in server.communicate(timeout=30)[1] and server.returncode == 1
+    finally:
+        for server in servers:
+            server.kill()
+    assert list(members(three, survivor)) == [three.node_id(survivor)]
+    assert three.client(REGION, via=survivor).get_secret_value(SecretId="some/0")["SecretString"] == "after the recovery"
 
 
 def copy_disk(cluster, node):

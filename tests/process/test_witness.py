@@ -338,6 +338,21 @@ def conflicts(cluster):
     return [(row["region"], row["name"]) for row in groups.command(cluster, WEST, "failover-group", "conflicts")["conflicts"]]
 
 
+def test_a_secret_of_a_cut_that_is_deleted_after_the_failover_leaves_no_conflict():
+    with deployment() as cluster:
+        cut(cluster, (EAST, WEST))
+        cluster.client(EAST, retries=3).create_secret(Name="app/brief", SecretString="only at the witness")
+        cluster.kill(EAST)
+        write(cluster, WEST)
+        cluster.client(WEST).delete_secret(SecretId="app/brief", ForceDeleteWithoutRecovery=True)
+        cluster.spoil({})
+        start(cluster, EAST)
+        wait_protected(cluster, WEST)
+        wait_healthy(cluster, WEST)
+        assert conflicts(cluster) == []
+        assert [row["Name"] for row in cluster.client(EAST).list_secrets()["SecretList"]] == [NAME]
+
+
 def test_a_witness_that_hides_a_write_loses_only_that_write():
     with deployment() as cluster:
         shared = write(cluster, EAST)

@@ -41,10 +41,10 @@ static struct peer_regions *know_others(const struct sim_world *world, unsigned 
     struct err err;
 
     for (unsigned i = 1; i < world->n_regions; i++) {
-        others[i - 1] = (struct peer){region_names[(id + i) % world->n_regions], "somewhere:1"};
+        others[i - 1] = (struct peer){region_names[(id + i) % world->n_regions], "somewhere:1", 0};
     }
     if (world->cloud != NULL && world->cloud->is_known[id]) {
-        others[n++] = (struct peer){region_names[CLOUD_REGION], cloud_side_address()};
+        others[n++] = (struct peer){region_names[CLOUD_REGION], cloud_side_address(), 0};
     }
     must(peer_regions_new(others, n, &peers, &err), "the other regions");
     return peers;

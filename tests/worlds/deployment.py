@@ -80,7 +80,8 @@ class Deployment(Cluster):
         return name
 
     def has_stopped_itself(self, node):
-        return "~copy" in node and self.processes[node].poll() == 1 and "this machine is a clone" in self.tail(node, 1500)
+        reason = "this machine is a clone" if "~copy" in node else "was replaced, and this machine belongs to the former one"
+        return "~" in node and self.processes[node].poll() == 1 and reason in self.tail(node, 1500)
 
     def remove_copy(self, node):
         (self.processes.pop if self.has_stopped_itself(node) else self.kill)(node)

@@ -41,9 +41,9 @@ class Installation(Deployment):
             self.must(self.run(home, "config", "set", f"backup.target={self.folder}/backups", "backup.log_interval_ms=2000"))
 
     def join(self, node, port, line):
-        """Pastes an invitation on a new machine. A former machine with that name gets another name."""
-        if node in self.machines:
-            self.machines[f"{node}~old{len(self.machines)}"] = self.machines.pop(node)
+        """Pastes an invitation on a new machine. The former machines of that site get other names."""
+        for former in self.nodes_of(node):
+            self.machines[f"{former}~old{len(self.machines)}"] = self.machines.pop(former)
         self.add_machine(node, self.new_folder(), port)
         done = self.execute(node, ["join", "--dir", self.node_folder(node), "--start", "no"], text=line + "\n")
         if done.returncode == 0:

@@ -21,8 +21,6 @@ class Known:
 # The first row that fits explains a violation, so the narrower rows come first.
 KNOWN = [
     # Whether a node may serve
-    Known("later-peers-are-forgotten", "A site whose whole disk goes back to a snapshot refuses the sites that were invited after that state.",
-          "cure writes identity-writes key-calls serves secret-kept identity-kept", "installed snapshot before-new-site", (41, 82985)),
     Known("wrong-clock-passes", "A region of one node that hears fewer than two other places passes its health checks while its clock makes it "
           "refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
@@ -33,13 +31,7 @@ KNOWN = [
           "that was created after its backup.",
           "serves", "restore damaged-site own-isolate !unanswered !passes-current !former-site", (82913,)),
 
-    # Lost sites
-    Known("advice-for-a-lost-site", "`invite` advises a command on a site that is lost.", "advice", "step-invite", (573, 3)),
-    Known("removed-site-serves", "A site that was replaced and boots again passes /readyz?current. If it has heard of its removal, it also "
-          "acknowledges new secrets that the group never gets.",
-          "serves secret-kept identity-kept token event status cure sdk", "lost-site-back at-former-site|!check-sdk", (1000669, 29)),
-    Known("old-witness-votes", "A witness that was replaced and boots again is still accepted, and keeps its successor from counting.",
-          "cure witness writes identity-writes key-calls", "old-witness-back", (1082537, 1050201)),
+    # KMS keys
     Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
           "secret-kept cure", "before-key keyed|kind-group_secrets_failed !wrong-state", (64, 1040012, 1040020)),
 ]

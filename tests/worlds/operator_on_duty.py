@@ -131,24 +131,27 @@ class Operator(cures.Person):
     def provide_machine(self, finding):
         """The new machine takes the address of a lost one, as in the manual, or gets a new address."""
         deployment = self.deployment
-        self.guest = finding["region"] if finding["kind"] == "witness_down" else next(self.new_regions)
-        lost = deployment.machines[deployment.node(finding["region"])].port if finding["region"] in deployment.machines else None
+        keeps_name = any("--replace" in step.get("command", "") for step in finding["cure"]["steps"])
+        self.guest = finding["region"] if finding["kind"] == "witness_down" or keeps_name else next(self.new_regions)
+        lost = deployment.machines[finding["region"]].port if finding["region"] in deployment.machines else None
         is_free = sum(machine.port == lost for machine in deployment.machines.values()) == 1 and self.is_lost(finding["region"])
         self.guest_port = lost if is_free and self.rng.random() < 0.5 else next(deployment.ports)
 
     def paste_invitation(self):
         deployment, world, guest = self.deployment, self.world, self.guest
         replaced = [node for node in world.balancer.nodes if deployment.machines[node].port == self.guest_port]
+        former = deployment.nodes_of(guest)
         done = deployment.join(guest, self.guest_port, self.invitation)
         if done.returncode != 0:
             raise cures.StepFailed(["join"], done)
         world.joined_at[guest] = time.monotonic()
-        if guest == deployment.witness:
-            world.nemesis.active = [fault for fault in world.nemesis.active if fault.undo or guest not in fault.nodes]
+        for node in dict.fromkeys(replaced + [node for node in former if node in world.balancer.nodes]):
+            world.balancer.nodes.remove(node)
+        if former:
+            world.note_replacement(guest, former)
         else:
             deployment.regions.append(guest)
-        for node in replaced:
-            world.balancer.nodes.remove(node)
+        if guest != deployment.witness and (replaced or former):
             world.balance(guest)
         time.sleep(self.rng.choice((1, 1, 10)))  # people need a while for the next command
 
@@ -161,7 +164,7 @@ class Operator(cures.Person):
             may_boot = node not in deployment.processes and ports[machine.port] == 1 and region in (None, deployment.region_of(node))
             if is_lost and may_boot and self.rng.random() < chance:
                 self.world.trace(f"FAULT the lost machine {node} comes back")
-                self.world.circumstances.add("old-witness-back" if "~old" in node else "lost-site-back")
+                self.world.circumstances.add("replaced-site-back" if "~old" in node else "lost-site-back")
                 deployment.start(node, wait=False)
                 time.sleep(3)
 

@@ -362,11 +362,11 @@ class Certificates(Fact):
     """Whether a node has renewed a certificate that is about to expire."""
 
     subject, is_read_at_once = "identity", False
-    nodes = ()  # the nodes whose certificates were shortened
+    folders = ()  # the data folders of the nodes whose certificates were shortened
 
     def observe(self, client):
         path = self.world.deployment.node_data(client.via) / "renewed-node.pem"
-        is_new = self.nodes and client.via not in self.nodes
+        is_new = self.folders and path.parent not in self.folders
         return "renewed" if path.exists() or is_new else "expiring", self.world.deployment.region_of(client.via)
 
 
@@ -375,7 +375,7 @@ def renewal(world):
     rest(world, 15)
     certificates = Certificates(world, "certificates", "expiring")
     world.deployment.shorten_certificates(100)
-    certificates.nodes = world.deployment.nodes_of()
+    certificates.folders = list(map(world.deployment.node_data, world.deployment.nodes_of()))
     certificates.states.append("renewed")
     certificates.acknowledged = 1
     while True:

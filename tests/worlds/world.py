@@ -47,6 +47,7 @@ class World:
         self.writes = []  # the name of each acknowledged new value, with the times at which its write began and ended
         self.last_key_time = self.calm_since = self.keyed_secret = None
         self.lost, self.joined_at = set(), {}  # the regions that were lost for good; the time at which each later machine has joined
+        self.balanced = set()
         self.before_reader = set()  # the regions that were restored to a time at which the reader of the checks did not exist
         self.is_degraded = False  # the group has lost its majority for good, and promises less until the operator has protected it again
         self.trace(str(self.plan))
@@ -106,6 +107,14 @@ class World:
                 shown = min(fact.witnesses.get(region, 0) for region in survivors)
                 fact.is_retired |= not fact.is_read_at_once or shown < max(1, len(fact.states) - 1)
 
+    def note_replacement(self, region, former_nodes):
+        """A new machine has taken the name of a lost place. It counts as damaged until the checks have verified it."""
+        self.lost.discard(region)
+        self.circumstances.add("replaced")
+        self.nemesis.active = [fault for fault in self.nemesis.active if fault.undo or fault.nodes.isdisjoint(former_nodes)]
+        if self.keyed_secret and region != self.plan.witness:
+            self.keyed_secret.note_going_back(region, 0)
+
     def note_going_back(self, region, how, moment, is_alone):
         if region == self.plan.witness:
             return  # no known fault may explain what follows from this
@@ -150,6 +159,9 @@ class World:
 
     def balance(self, node):
         self.balancer.nodes.append(node)
+        if node in self.balanced:
+            return  # a replacement has the name of a node whose checks still run
+        self.balanced.add(node)
         self.spawn(self.balancer.check, node)
         self.spawn(lambda: checks.check_serving(self, node) if hasattr(self, "reader") else time.sleep(1))
 

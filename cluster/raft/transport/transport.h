@@ -25,6 +25,7 @@
 #include "base/errc.h"
 #include "base/world.h"
 #include "cluster/raft/core/core.h"
+#include "cluster/raft/transport/dropped.h"
 #include "cluster/raft/transport/promises.h"
 #include "crypto/tls/tls.h"
 
@@ -63,6 +64,7 @@ struct transport_options {
     uint16_t level_min;  /* so are these, see transport_set_level; 0: this release's (command.h) */
     uint16_t level_max;
     struct tls_files tls;
+    const struct dropped_nodes *dropped; /* borrowed; may be NULL */
     /* What was sent and is not acknowledged for so long (by the other machine, however busy its
      * process is) is lost on a dead connection: it is closed and dialled anew, over and over, since
      * TCP would try ever more seldom and be late when the way is open again. Attempts get half of

@@ -430,7 +430,7 @@ static void on_hello(struct stream *stream, struct core_bytes payload) {
 
 /* TLS is open: who is it? */
 static void on_identified(struct stream *stream) {
-    const struct transport *transport = stream->transport;
+    struct transport *transport = stream->transport;
     struct tls_name name;
 
     if (!tls_stream_peer(stream->tls, &name)) {
@@ -441,6 +441,9 @@ static void on_identified(struct stream *stream) {
         stream_close(stream, "the other node's certificate has no node id");
     } else if (name.node == transport->options.self) {
         stream_close(stream, "the other node's certificate has this node's id");
+    } else if (dropped_nodes_have(transport->options.dropped, name.node) &&
+               peer_find(transport, name.node) == NULL) {
+        stream_close(stream, "the region has gone on without the other node");
     } else if (stream->peer != NULL && name.node != stream->node) {
         stream_close(stream, "the certificate at this address belongs to a different node");
     } else {

@@ -98,7 +98,7 @@ function Members({ group, regions }: { group: GroupReport; regions: readonly Reg
   );
 }
 
-export const takesWrites = (group: GroupReport, regions: readonly RegionReport[]): boolean =>
+const takesWrites = (group: GroupReport, regions: readonly RegionReport[]): boolean =>
   group.writable && (group.acks !== "majority" || group.has_majority === true) && !isDown(group.primary, regions);
 
 function Primary({ group, regions }: { group: GroupReport; regions: readonly RegionReport[] }) {

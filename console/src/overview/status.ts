@@ -107,6 +107,8 @@ export interface Status {
   problems_omitted?: number;
   notices?: Problem[];
   losses?: Problem[];
+  /** Present while a site or a witness is down. */
+  summary?: { happened: string; clients?: string; next?: string; contained: boolean };
 }
 
 /** Returns the regions' reports. A relayed report replaces the region's silence, and names the witness in `reached_by`. */

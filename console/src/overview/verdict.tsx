@@ -1,11 +1,10 @@
 // The verdict at the top of the page: healthy, or the problems with their fixes.
 import type { ComponentChildren } from "preact";
 import { Button, CopyButton, LinkButton, listOf, messageOf, plural, Status as StatusIcon, Time, type Tone, TONE_ICONS } from "../design";
-import { groupsOf, takesWrites } from "../failover/summary";
 import { causesOf, type CureLine, type Finding, lostRegions, mergeFindings, splitFix } from "./findings";
 import type { LinkView } from "./links";
 import type { RegionView } from "./model";
-import { reportsOf, type Status } from "./status";
+import type { Status } from "./status";
 
 const PROBLEMS_UNFOLDED = 4;
 const PARTLY_CHECKED = "The deployment was only partly checked, because the node that answered runs an older release.";
@@ -15,10 +14,12 @@ interface BannerProps {
   title: string;
   about: ComponentChildren;
   action?: ComponentChildren;
+  /** A line below `about`. */
+  next?: ComponentChildren;
   children?: ComponentChildren;
 }
 
-function Banner({ tone, title, about, action, children }: BannerProps) {
+function Banner({ tone, title, about, action, next, children }: BannerProps) {
   const Icon = TONE_ICONS[tone];
   return (
     <section class={`verdict ${tone}`} aria-label="Health">
@@ -27,6 +28,7 @@ function Banner({ tone, title, about, action, children }: BannerProps) {
         <div class="grow">
           <h2 aria-live="polite">{title}</h2>
           <p>{about}</p>
+          {next}
         </div>
         {action}
       </div>
@@ -87,27 +89,17 @@ function Folded({ title, children }: { title: string; children: ComponentChildre
   );
 }
 
-/** After the loss of a site, the first question is whether clients can still write. */
-function outageHeadline(status: Status, problems: readonly Finding[]): BannerProps | undefined {
-  const reports = reportsOf(status);
-  const lost = lostRegions(status.problems);
-  const groups = groupsOf(reports);
-  if (lost.length === 0 || groups.length === 0) {
+/** After the loss of a site, the first question is what clients experience. `redoubt status` begins with the same sentences. */
+function outageHeadline({ summary, problems: all }: Status, problems: readonly Finding[]): BannerProps | undefined {
+  if (summary === undefined) {
     return undefined;
   }
-  const stopped = groups.filter((group) => !takesWrites(group, reports)).map(({ name }) => name);
-  const moves = groups
-    .filter((group) => lost.includes(group.former_primary ?? "") && takesWrites(group, reports))
-    .map(({ name, primary = "" }) => `${name} has failed over to ${primary}. `);
-  // No region reports a group whose members are all down. The title therefore gives a number, and does not claim that every group works.
-  const working = `${plural(groups.length, "failover group")} ${groups.length > 1 ? "take" : "takes"} writes`;
-  const writes = stopped.length > 0 ? `No writes in ${listOf(stopped)}` : working;
-  const partly = status.notices === undefined ? ` ${PARTLY_CHECKED}` : "";
-  const isContained = stopped.length === 0 && problems.filter(({ isUrgent }) => isUrgent).length <= lost.length;
+  const isContained = summary.contained && problems.filter(({ isUrgent }) => isUrgent).length <= lostRegions(all).length;
   return {
     tone: isContained ? "warn" : "bad",
-    title: `${writes}, ${stopped.length > 0 ? "and" : "but"} ${listOf(lost)} ${lost.length > 1 ? "are" : "is"} down`,
-    about: `${moves.join("")}Other secrets cannot be written if their primary is down.${partly}`,
+    title: summary.happened.replace(/\.$/, ""),
+    about: summary.clients,
+    next: summary.next !== undefined && <Fix text={`Next: ${summary.next}`} continues={false} />,
   };
 }
 

@@ -24,6 +24,7 @@
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/duplicate_endpoint.h"
 #include "api/peer/key_use_endpoint.h"
+#include "api/peer/ping_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/request.h"
@@ -119,6 +120,9 @@ const char *exchange_peer_region(const struct exchange *exchange) {
 }
 bool exchange_peer_is_witness(const struct exchange *exchange) {
     return false;
+}
+uint64_t exchange_peer_generation(const struct exchange *exchange) {
+    return 0;
 }
 uint64_t exchange_peer_node(const struct exchange *exchange) {
     return exchange->peer_node;
@@ -347,7 +351,7 @@ void probe_handle(struct exchange *exchange, const struct service *at) {
 void vitals_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
-void overview_note_probe(const struct service *at, const char *region, bool is_retry) {
+void ping_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
 void probe_for_handle(struct exchange *exchange, const struct service *at) {

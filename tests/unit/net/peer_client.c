@@ -709,7 +709,7 @@ static void test_addresses(void **state) {
         "",          "host",     ":7500",     "host:",   "host:0", "host:65536",
         "host:75x0", "::1:7500", "[::1:7500", "host:+1", "host: 1"};
     struct peer peer = {.region = "us-west-2", .address = "[::1]:7500"};
-    struct peer twice[] = {{"us-west-2", "a:1"}, {"us-west-2", "b:1"}};
+    struct peer twice[] = {{"us-west-2", "a:1", 0}, {"us-west-2", "b:1", 0}};
     struct peer_client_options options = {
         .tls = {.ca_path = paths[CA], .cert_path = paths[EAST], .key_path = paths[EAST_KEY]},
         .peers = &peer,

@@ -157,7 +157,7 @@ static void test_links_to_a_removed_region_are_due_again(void **state) {
 
 /* ---- The table ---- */
 
-static const struct peer configured[] = {{WEST, "a:1,b:1,c:1"}, {SOUTH, "[::1]:7"}};
+static const struct peer configured[] = {{WEST, "a:1,b:1,c:1", 0}, {SOUTH, "[::1]:7", 0}};
 
 static struct peer_regions *table_new(void) {
     struct peer_regions *regions = NULL;
@@ -320,7 +320,7 @@ static void expect_tried(struct peer_regions *regions, const char *name, const c
 /* The nodes of a region move one by one, until none is where it was. */
 /* Neither a changed line of the configuration nor the region's own word makes it AWS's service. */
 static void test_a_redoubt_region_stays_one(void **state) {
-    static const struct peer changed[] = {{WEST, "aws:?name=a"}, {SOUTH, "aws:?name=a"}};
+    static const struct peer changed[] = {{WEST, "aws:?name=a", 0}, {SOUTH, "aws:?name=a", 0}};
     struct machine *m = *state;
     struct peer_regions *regions = NULL;
 

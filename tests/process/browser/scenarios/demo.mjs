@@ -79,7 +79,7 @@ slowTest("the picture of the README", { regions: PLAIN_DEV }, async (t) => {
   await verify(page);
   await page.getByRole("region", { name: "Failover groups" }).getByText(`from ${EUROPE} after an automatic failover`).waitFor();
   const verdict = page.getByRole("region", { name: "Health" });
-  await verdict.getByRole("heading", { name: `1 failover group takes writes, but ${EUROPE} is down` }).waitFor();
+  await verdict.getByRole("heading", { name: `${EUROPE} is down` }).waitFor();
   assert.match(await verdict.innerText(), /has failed over to /);
   assert.doesNotMatch(await verdict.innerText(), /does not answer the primary|cannot reach/);
   await page.mouse.move(0, 0);

@@ -74,6 +74,9 @@ const char *exchange_peer_region(const struct exchange *exchange) {
 bool exchange_peer_is_witness(const struct exchange *exchange) {
     return false;
 }
+uint64_t exchange_peer_generation(const struct exchange *exchange) {
+    return 0;
+}
 uint64_t exchange_peer_node(const struct exchange *exchange) {
     return exchange->peer_node;
 }

@@ -314,7 +314,7 @@ static void test_answers_keep_their_members(void **state) {
          "{behind:n,closed:b,keys:n,lost:n,roots:[s],sealed:b}"},
         {&replication_json,
          "{backup:{damaged:b,failing:b,faults:n,leads:b,locked_backups:n,log_lag_ms:n,newest_ms:n,"
-         "proven_ms:n,unchecked:b,unrepaired:b},"
+         "proven_ms:n,recovery_key_failing:b,unchecked:b,unrepaired:b},"
          "copies:[{account:s,lag_ms:n,message:s,name:s,status:s,to_account:s,to_name:s}],"
          "copies_failed:n,copies_waiting:n,"
          "links:[{account:s,acknowledged:n,error:s,lag_ms:n,message:s,name:s,region:s,retry_ms:n,"
@@ -482,7 +482,7 @@ static const struct pinned_op {
     {"ExplainAccess", "POST /v1/access/explain", "{principal:s!,action:s!,resource:s}",
      "{allowed:b,reason:s,lacks:s,statements:[{policy:s,kind:s,sid:s,number:n,denies:b,group:s}]}"},
     {"LookupEvents", "POST /v1/audit/events",
-     "{since:s,until:s,user:s,event:s,error:s,request_id:s,secret:s,after:s,how:s}", NULL},
+     "{since:s,until:s,user:s,event:s,error:s,request_id:s,secret:s,after:s,how:s,region:s}", NULL},
     {"AuditSecretUse", "POST /v1/audit/secret", "{secret:s!,since:s,user:s,how:s}", NULL},
     {"AuditSecretAccess", "POST /v1/access/readers", "{secret:s!,after:s}",
      "{principals:[{arn:s,kind:s,access:s,grants:[{policy:s,group:s}],conditions:[s],"
@@ -492,10 +492,12 @@ static const struct pinned_op {
     {"ListRotations", "POST /v1/rotation/status", "{secret:s,account:s,after:s,how:s}", NULL},
     {"RunRotation", "POST /v1/rotation/run", "{secret:s!,account:s,how:s}", "{arn:s,token:s}"},
     {"ListRegions", "GET /v1/regions", "{}",
-     "{region:s,regions:[{name:s,addresses:s,added:b,paused:b,removed:b,isolated:b,witness:b}]}"},
-    {"AddRegion", "POST /v1/regions/add", "{region:s!,addresses:s!,how:s}", NULL},
-    {"IntroduceRegion", "POST /v1/regions/introduce", "{region:s!,addresses:s!,how:s,principal:s}",
+     "{region:s,regions:[{name:s,addresses:s,added:b,paused:b,removed:b,isolated:b,witness:b,"
+     "generation:n}],identity_home:s}"},
+    {"AddRegion", "POST /v1/regions/add", "{region:s!,addresses:s!,how:s,generation:n,invited:b}",
      NULL},
+    {"IntroduceRegion", "POST /v1/regions/introduce",
+     "{region:s!,addresses:s!,how:s,generation:n,invited:b,principal:s}", NULL},
     {"AcceptRegionState", "POST /v1/regions/accept-state", "{accept_data_loss:b}",
      "{region:s,changed:b}"},
     {"PauseRegion", "POST /v1/regions/pause", "{region:s!}", NULL},
@@ -617,6 +619,8 @@ static const struct pinned_op {
     {"ChangeSettings", "POST /v1/settings/change", "{scope:s!,document:s!,how:s}",
      "{changes:[{change:s,scope:s,name:s,value:s,former:s}],done:b}"},
     {"RenewCertificate", "POST /v1/certificates/renew",
+     "{certificate:s!,request:s!,proof:s!,hosts:s}", "{certificate:s}"},
+    {"ReviveCertificate", "POST /v1/certificates/revive",
      "{certificate:s!,request:s!,proof:s!,hosts:s}", "{certificate:s}"},
     {"ListEndpoints", "POST /v1/endpoints", "{}", "{endpoints:s,missing:s}"},
     {"MoveIdentityHome", "POST /v1/identities/move", "{region:s!,how:s}",

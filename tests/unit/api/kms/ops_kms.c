@@ -647,9 +647,9 @@ static void secrets_follow_their_key(void **state) {
 }
 
 static void only_redoubt_regions_of_the_partition_share_a_key(void **state) {
-    static const struct peer peers[] = {{"us-east-1", "127.0.0.1:1"},
-                                        {"us-east-2", "aws:http://127.0.0.1:1"},
-                                        {"cn-north-1", "127.0.0.1:1"}};
+    static const struct peer peers[] = {{"us-east-1", "127.0.0.1:1", 0},
+                                        {"us-east-2", "aws:http://127.0.0.1:1", 0},
+                                        {"cn-north-1", "127.0.0.1:1", 0}};
     struct bench *bench = *state;
     struct op_context context = bench_context(bench, NULL, NULL, NULL);
 

@@ -7,6 +7,7 @@
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/duplicate_endpoint.h"
 #include "api/peer/key_use_endpoint.h"
+#include "api/peer/ping_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
@@ -17,7 +18,6 @@
 #include "api/serving/currency_check.h"
 #include "api/serving/recovery.h"
 #include "api/serving/vitals.h"
-#include "api/status/overview_checks.h"
 #include "tests/unit/support/admin_ops_fake.h"
 #include "tests/unit/support/open_keyring.h"
 
@@ -44,12 +44,16 @@ struct exchange {
 enum { MEMBER = 0x11, FORMER_MEMBER = 0x12 };
 
 static bool has_witness_certificate, is_witness;
+static uint64_t shown_generation;
 
 const struct http_request *exchange_request(const struct exchange *exchange) {
     return &exchange->request;
 }
 const char *exchange_peer_region(const struct exchange *exchange) {
     return exchange->region;
+}
+uint64_t exchange_peer_generation(const struct exchange *exchange) {
+    return shown_generation;
 }
 uint64_t exchange_peer_node(const struct exchange *exchange) {
     return exchange->node;
@@ -70,7 +74,8 @@ void node_status(const struct node *node, struct node_status *ret) {
 bool node_has_member(const struct node *node, uint64_t id) {
     return id == MEMBER;
 }
-void overview_note_probe(const struct service *service, const char *region, bool is_retry) {
+void ping_handle(struct exchange *exchange, const struct service *service) {
+    exchange->n_seen++;
 }
 int64_t region_clock_own_ms(struct region_clock *clock) {
     return 1;
@@ -156,8 +161,9 @@ enum errc view_each_peer(const struct view *view,
 /* ---- The rows ---- */
 
 static struct peer_regions *known_regions(void) {
-    static const struct peer peers[] = {{"eu-west-1", "127.0.0.1:1"},
-                                        {"eu-north-1", WITNESS_PREFIX "127.0.0.1:1"}};
+    static const struct peer peers[] = {{"eu-west-1", "127.0.0.1:1", 0},
+                                        {"eu-north-1", WITNESS_PREFIX "127.0.0.1:1", 0},
+                                        {"us-west-2", "127.0.0.1:1", 5}};
     static struct peer_regions *regions;
     struct err err;
 
@@ -258,6 +264,10 @@ static const struct expected {
     {"POST", "/v1/key-uses/store", false, true, false},
     /* The caller must have the key of the old certificate, and gets one with the same identity. */
     {"POST", "/v1/certificates/renew", true, true, false},
+    /* A proof of the key is enough for a member of this region whose certificate has expired. */
+    {"POST", "/v1/certificates/revive", true, true, true},
+    /* A member of a failover group reads the audit records, which have no secret values. */
+    {"POST", "/v1/audit/events", true, false, false},
     /* Only a witness gets these settings, which name no destination. */
     {"POST", "/v1/settings/witness", false, false, false},
     /* Speaks for any region, so it must not be for another one. */
@@ -394,6 +404,24 @@ static void test_joining_by_certificate(void **state) {
     joins_by_certificate = false;
 }
 
+/* A replaced site is told so. Its successor may only introduce itself, until it is stored. */
+static void test_the_generations_of_a_site(void **state) {
+    for (size_t i = 0; i < peer_paths_len; i++) {
+        const struct peer_path *row = &peer_paths[i];
+
+        shown_generation = 4;
+        assert_int_equal(knock("us-west-2", 1, row->method, row->path).status == 410,
+                         !expected_of(row)->anybody);
+        shown_generation = 5;
+        expect(row, "us-west-2", 1, expected_of(row)->region);
+        shown_generation = 6;
+        assert_int_equal(expected_of(row)->anybody ||
+                             knock("us-west-2", 1, row->method, row->path).status != 503,
+                         is_among(" /v1/ping /v1/ping/retry /v1/regions/introduce ", row));
+    }
+    shown_generation = 0;
+}
+
 /* Strangers learn of no path. */
 static void test_other_paths(void **state) {
     assert_int_equal(knock("eu-west-1", 0, "GET", "/v1/nothing").status, 404);
@@ -414,6 +442,7 @@ int main(void) {
         cmocka_unit_test(test_joining_by_certificate),
         cmocka_unit_test(test_the_certificate_of_a_witness),
         cmocka_unit_test(test_the_paths_of_a_witness),
+        cmocka_unit_test(test_the_generations_of_a_site),
         cmocka_unit_test(test_other_paths),
         cmocka_unit_test(test_whose_request_it_is),
     };

@@ -399,7 +399,7 @@ static void test_members_of_failover_groups(void **state) {
     FINDS("replication_paused", add_group(), member->is_silent = true, other.is_paused = true);
     FINDS("group_secrets_failed", add_group(), member->failed = 1);
     FINDS("region_down", add_group(), member->is_silent = true, lose(&west));
-    assert_says("If the region is lost, and had secrets outside failover groups, run in us-east-1: "
+    assert_says("If the region is lost, run in us-east-1: "
                 "redoubt region promote eu-west-1. Provide a machine for a new region.");
     assert_says("--add-region NEW_REGION. Run in us-east-1: redoubt failover-group update apps "
                 "--remove-region eu-west-1.");
@@ -575,7 +575,7 @@ static void test_what_the_loss_of_a_region_costs(void **state) {
     LOSES("", add_majority_group(3));
     LOSES("loss_of_home:u", (void)0);
     LOSES("loss_of_secrets:e loss_of_keys:e loss_of_primaries:e", add_majority_group(3),
-          west.checks.risks = (struct overview_risks){true, 1, 1, 1});
+          west.checks.risks = (struct region_risks){true, 1, 1, 1});
     LOSES("loss_of_writes:u loss_of_home:u", add_group());
     LOSES("loss_of_writes:u loss_of_home:u loss_of_writes:e", add_majority_group(2));
     LOSES("loss_of_group:u loss_of_home:u", add_group(), own_group.members[0].failed = 1);

@@ -65,8 +65,9 @@ static void set_leader(bool is_leader) {
 }
 
 static int setup(void **state) {
-    static const struct peer peers[] = {
-        {"us-west-2", "127.0.0.1:1"}, {"eu-west-1", "127.0.0.1:2"}, {"ap-south-1", "aws:"}};
+    static const struct peer peers[] = {{"us-west-2", "127.0.0.1:1", 0},
+                                        {"eu-west-1", "127.0.0.1:2", 0},
+                                        {"ap-south-1", "aws:", 0}};
     struct job_binding bindings[JOB_KINDS];
     struct err err;
 

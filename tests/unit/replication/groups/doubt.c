@@ -6,7 +6,7 @@
 
 #define THIRD "ap-south-1"
 
-static const struct peer peers[] = {{WEST, "127.0.0.1:1"}, {THIRD, "127.0.0.1:2"}};
+static const struct peer peers[] = {{WEST, "127.0.0.1:1", 0}, {THIRD, "127.0.0.1:2", 0}};
 static struct doubt doubt;
 static struct doubt_facts facts;
 
