@@ -70,9 +70,11 @@ def test_a_peer_that_has_never_started_does_not_block_the_replacement_of_a_site(
 def test_the_primary_stays_away(start, options, members):
     cluster = start(options, members)
     cluster.kill(EAST)
-    cure(cluster, "group_no_primary", at=WEST, yes=False, leaves=["region_down", "identities_unwritable"])
+    is_alone = options == MAJORITY and len(members) == 2  # `failover --alone` moves the identities too
+    cure(cluster, "group_no_primary", at=WEST, yes=False, leaves=["region_down"] + ["identities_unwritable"] * (not is_alone))
     write(cluster, WEST)
-    cure(cluster, "identities_unwritable", at=WEST, yes=False, leaves=["region_down"])
+    if not is_alone:
+        cure(cluster, "identities_unwritable", at=WEST, yes=False, leaves=["region_down"])
     cluster.client(WEST, service="iam", retries=3).create_user(UserName="later")
 
 
