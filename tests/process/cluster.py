@@ -317,10 +317,10 @@ class Cluster:
         """Returns false if a new region cannot get its identities, because no node of the first region runs."""
         return any(node in self.processes and node not in self.paused for node in self.nodes_of(self.regions[0]))
 
-    def why_not_ready(self, node):
-        """Returns the reason that /readyz gives, or None for a node that is ready."""
+    def why_not_ready(self, node, path="/readyz"):
+        """Returns the reason that the check gives, or None for a node that passes it."""
         try:
-            urllib.request.urlopen(self.metrics_endpoint(node) + "/readyz", timeout=2).close()
+            urllib.request.urlopen(self.metrics_endpoint(node) + path, timeout=2).close()
             return None
         except urllib.error.HTTPError as error:
             return error.read().decode()
