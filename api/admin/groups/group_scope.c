@@ -105,7 +105,8 @@ static enum errc check_related_keys(struct task *task, const Redoubt__GroupConfi
     const enum errc code = view_groups(task->view, &groups);
     const Redoubt__Group *present = groups_find_keys(groups, config->account);
 
-    /* The configuration of a forecast lacks the names that the present group will keep. */
+    /* In a dry run, `config` lacks the names of former members that the existing group keeps, so
+     * the loop also looks for each name in that group. */
     for (size_t i = 0; code == OK && key_is_exchanged(key) && i < key->multi_region->n_regions;
          i++) {
         const Redoubt__KeyRegion *entry = key->multi_region->regions[i];

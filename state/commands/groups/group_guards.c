@@ -164,7 +164,8 @@ bool group_guard_counterparts(struct txn *txn, const struct apply_context *conte
     for (size_t i = 0; i < secret->n_versions; i++) {
         has_former_key = has_former_key || secret->versions[i]->former_key != NULL;
     }
-    /* A guard would open the versions that are under the counterparts of a former key. */
+    /* A guard covers all versions of a secret. Its users could therefore read a version that a
+     * former key protects from them today. */
     if (n > 0 && (has_former_key || secret->group->n_replicas + n > LIMIT_REPLICAS)) {
         return false;
     }
