@@ -229,7 +229,10 @@ static void judge_member(struct judge *judge, const struct group_summary *group,
         judge_explain_unstored(judge, group);
         LOOK(judge, HERE, "To see the reasons", "replication status --region %s", member->region);
         ADVISE_AT(judge, IN(member->region), REMOVE_CAUSE,
-                  "Remove the causes, or delete those secrets.");
+                  "Remove the causes, or delete those secrets. If %s has lost a KMS key, create "
+                  "another one there with the same alias and policy, and confirm it with `redoubt "
+                  "failover-group update %s --map-key REGION=ALIAS,...`, which lists every member.",
+                  member->region, group->name);
     }
 }
 

@@ -12,7 +12,7 @@ import groups
 import simulator
 import witness
 from cluster import REGIONS, Cluster, eventually
-from cure_tests import cure, restart, set_links
+from cure_tests import cure, findings, restart, set_links
 from groups import EAST, EUROPE, GROUP, WEST
 from key_boundaries import Site, deny, only_in
 from releases import release_binary
@@ -163,6 +163,26 @@ def test_a_member_cannot_store_a_secret(start):
     kms = cluster.client(WEST, service="kms")
     kms.disable_key(KeyId=kms.describe_key(KeyId=alias)["KeyMetadata"]["KeyId"])
     cure(cluster, "group_keys_differ", decide=lambda node: enable(WEST))
+
+
+def test_a_rebuilt_member_has_lost_its_own_key(start):
+    def create_key(region):
+        kms = cluster.client(region, service="kms", retries=3)
+        kms.create_alias(AliasName="alias/own", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+
+    def replace_key(node):
+        [fix] = [row["fix"] for row in findings(cluster, EAST) if row["kind"] == "group_secrets_failed"]
+        command = re.search("`redoubt (.*?)`", fix)[1].replace("REGION=ALIAS,...", ",".join(f"{region}=alias/own" for region in REGIONS))
+        create_key(node)
+        groups.command(cluster, node, *command.split())
+    cluster = start(MAJORITY)
+    for region in REGIONS:
+        create_key(region)
+    cluster.client(EAST).create_secret(Name="app/keyed", SecretString="value", KmsKeyId="alias/own")
+    rebuild(cluster.wait_idle(), WEST)
+    cluster.start(WEST)
+    assert "app/keyed" in cure(cluster, "group_secrets_failed", remove_cause=replace_key)
+    assert cluster.client(WEST).get_secret_value(SecretId="app/keyed")["SecretString"] == "value"
 
 
 def test_the_only_other_member_is_down(start):

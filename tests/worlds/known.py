@@ -32,8 +32,9 @@ KNOWN = [
           "serves", "restore damaged-site own-isolate !unanswered !passes-current !former-site", (82913,)),
 
     # KMS keys
-    Known("lost-key", "A member that has gone back to before a single-Region key of its own cannot store the secrets under that key.",
-          "secret-kept cure", "before-key keyed|kind-group_secrets_failed !wrong-state", (64, 1040012, 1040020)),
+    Known("lost-key", "A member that has gone back to before a single-Region key of its own fails the reads of the secrets under that key, "
+          "until the operator has given it another key.",
+          "secret-kept", "before-key keyed !wrong-state", (1040012,)),
 ]
 
 

@@ -74,6 +74,8 @@ class Operator(cures.Person):
                 answer = client.call("RemoveRegionsFromReplication", SecretId=name, RemoveReplicaRegions=[step["peer"]])
                 self.world.trace(f"{name}: RemoveRegionsFromReplication at {answer}")
         elif step["act"] in ENDS:
+            if "--map-key" in step["text"]:
+                self.replace_lost_keys(finding, step["region"])
             here = set(self.machines_at(step))
             there = set(self.deployment.nodes_of(step["peer"])) if step["act"] == "repair_link" else set(self.deployment.machines)
 
@@ -81,6 +83,18 @@ class Operator(cures.Person):
                 ends = [set(cut) for cut in fault.cuts]
                 return fault.kind in ENDS[step["act"]] and (any(cut & here and cut & there for cut in ends) if ends else fault.nodes & here)
             if self.world.nemesis.end_all(is_meant):
+                self.note_act(finding)
+
+    def replace_lost_keys(self, finding, region):
+        """Does what the step's text says, for each key that the cure's `look` reports as missing."""
+        look = next(step for step in finding["cure"]["steps"] if step["act"] == "look")
+        shown = "".join(done.stdout for done in self.type(look, look["command"].split()[1:]))
+        client = self.world.client.but(region=region, via=self.deployment.nodes_of(region)[0])
+        for alias in sorted(set(re.findall(rf"KMS key (alias/\S+) of region {region} did not exist", shown))):
+            if client.call("kms:DescribeKey", KeyId=alias).code == "NotFoundException" and (key := client.call("kms:CreateKey")).is_ok:
+                client.call("kms:CreateAlias", AliasName=alias, TargetKeyId=key["KeyMetadata"]["Arn"])
+            mapping = ",".join(f"{member}={alias}" for member in self.deployment.members)
+            if any(done.returncode == 0 for done in self.type(look, ["failover-group", "update", self.deployment.group, "--map-key", mapping])):
                 self.note_act(finding)
 
     def fill(self, blank, step, shown):
