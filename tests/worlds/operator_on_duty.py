@@ -90,9 +90,11 @@ class Operator(cures.Person):
         look = next(step for step in finding["cure"]["steps"] if step["act"] == "look")
         shown = "".join(done.stdout for done in self.type(look, look["command"].split()[1:]))
         client = self.world.client.but(region=region, via=self.deployment.nodes_of(region)[0])
-        for alias in sorted(set(re.findall(rf"KMS key (alias/\S+) of region {region} did not exist", shown))):
+        for alias, tense in sorted(set(re.findall(rf"KMS key (alias/\S+) of region {region} (did|does) not exist", shown))):
             if client.call("kms:DescribeKey", KeyId=alias).code == "NotFoundException" and (key := client.call("kms:CreateKey")).is_ok:
                 client.call("kms:CreateAlias", AliasName=alias, TargetKeyId=key["KeyMetadata"]["Arn"])
+            elif tense == "does":
+                continue  # the same sentence reports a key that is only disabled
             mapping = ",".join(f"{member}={alias}" for member in self.deployment.members)
             if any(done.returncode == 0 for done in self.type(look, ["failover-group", "update", self.deployment.group, "--map-key", mapping])):
                 self.note_act(finding)
