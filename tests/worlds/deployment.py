@@ -112,10 +112,10 @@ class Deployment(Cluster):
     def voters(self):
         return [*self.members, self.witness] if self.witness else self.members
 
-    def shorten_certificates(self, days):
+    def shorten_certificates(self, nodes, days):
         def x509(*words, text=None):
             return subprocess.check_output(["openssl", "x509", "-copy_extensions", "copy", *words], input=text, stderr=subprocess.DEVNULL)
-        for path in (self.node_folder(node) / "node.crt" for node in self.nodes_of()):
+        for path in [self.node_folder(node) / "node.crt" for node in nodes]:
             request = x509("-x509toreq", "-in", path, "-key", path.with_suffix(".key"))
             signed = x509("-req", "-CA", self.data / "ca.crt", "-CAkey", self.data / "ca.key", "-days", str(days), text=request)
             path.with_suffix(".new").write_bytes(signed)

@@ -73,6 +73,8 @@ class Operator(cures.Person):
             for name in self.fill("SECRET", step, shown):
                 answer = client.call("RemoveRegionsFromReplication", SecretId=name, RemoveReplicaRegions=[step["peer"]])
                 self.world.trace(f"{name}: RemoveRegionsFromReplication at {answer}")
+        elif step["act"] == "decide" and finding["kind"] == "duplicate_primaries":
+            self.delete_duplicates(finding)
         elif step["act"] in ENDS:
             if "--map-key" in step["text"]:
                 self.replace_lost_keys(finding, step["region"])
@@ -85,6 +87,20 @@ class Operator(cures.Person):
             if self.world.nemesis.end_all(is_meant):
                 self.note_act(finding)
 
+    def delete_duplicates(self, finding):
+        """Deletes the secrets that the log names. Both regions may report them, so the region whose name sorts first keeps its secrets."""
+        peer = finding["cure"]["subject"]
+        region, nodes = max(finding["region"], peer), self.deployment.nodes_of(finding["region"])
+        lines = [line for node, line in self.deployment.logs() if node in nodes and f'event=primaries.duplicate region="{peer}"' in line]
+        client = self.world.client.but(region=region, via=self.deployment.nodes_of(region)[0])
+        for name in self.fill("SECRET", None, "".join(lines[-1:])):
+            answer = client.call("DescribeSecret", SecretId=name)
+            if replicas := [row["Region"] for row in answer.members.get("ReplicationStatus", ())]:
+                client.call("RemoveRegionsFromReplication", SecretId=name, RemoveReplicaRegions=replicas)
+            if answer.is_ok and client.call("DeleteSecret", SecretId=name, ForceDeleteWithoutRecovery=True).is_ok:
+                self.world.trace(f"{name}: the operator has deleted it in {region}")
+                self.note_act(finding)
+
     def replace_lost_keys(self, finding, region):
         """Does what the step's text says, for each key that the cure's `look` reports as missing."""
         look = next(step for step in finding["cure"]["steps"] if step["act"] == "look")
@@ -94,7 +110,7 @@ class Operator(cures.Person):
             if client.call("kms:DescribeKey", KeyId=alias).code == "NotFoundException" and (key := client.call("kms:CreateKey")).is_ok:
                 client.call("kms:CreateAlias", AliasName=alias, TargetKeyId=key["KeyMetadata"]["Arn"])
             elif tense == "does":
-                continue  # the same sentence reports a key that is only disabled
+                continue  # `status` uses these words for a disabled key too
             mapping = ",".join(f"{member}={alias}" for member in self.deployment.members)
             if any(done.returncode == 0 for done in self.type(look, ["failover-group", "update", self.deployment.group, "--map-key", mapping])):
                 self.note_act(finding)

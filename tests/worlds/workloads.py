@@ -374,8 +374,10 @@ def renewal(world):
     """Gives all nodes certificates with 100 days left, so that they renew them while the faults strike."""
     rest(world, 15)
     certificates = Certificates(world, "certificates", "expiring")
-    world.deployment.shorten_certificates(100)
-    certificates.folders = list(map(world.deployment.node_data, world.deployment.nodes_of()))
+    nodes = world.deployment.nodes_of()
+    folders = list(map(world.deployment.node_data, nodes))  # a site may be replaced while the certificates are signed
+    world.deployment.shorten_certificates(nodes, 100)
+    certificates.folders = folders
     certificates.states.append("renewed")
     certificates.acknowledged = 1
     while True:
