@@ -197,6 +197,7 @@ struct node_status {
     bool is_disk_slow;   /* see LIMIT_SLOW_SYNCS */
     bool is_damaged;     /* see storage/engine/damage.h */
     bool reads_hang;     /* a read of its own has waited for too long */
+    bool commits_hang;   /* an entry of its log has waited for a majority for too long */
     bool is_voter;
     bool is_disk_full; /* takes no writes */
     bool is_installing;

@@ -154,6 +154,29 @@ bool node_reads_hang(const struct node *node) {
            node_now(node) - node->health.read_ms >= stuck_limit_ms(node);
 }
 
+/* ---- commits ---- */
+
+/* A follower whose disk hangs still answers heartbeats, so the leader keeps its role and serves
+ * reads. Only the commit index shows that no majority stores its entries. */
+static void watch_commits(struct node *node) {
+    struct node_health *health = &node->health;
+    const uint64_t commit = core_commit_index(node->core);
+
+    if (commit != health->commit || commit >= core_last_index(node->core) ||
+        core_role(node->core) != CORE_LEADER) {
+        health->commit = commit;
+        health->commit_ms = node_now(node);
+    }
+}
+
+bool node_commits_hang(const struct node *node) {
+    const struct node_health *health = &node->health;
+
+    return health->commit_ms != 0 && health->commit == core_commit_index(node->core) &&
+           health->commit < core_last_index(node->core) &&
+           node_now(node) - health->commit_ms >= stuck_limit_ms(node);
+}
+
 /* ---- damage ---- */
 
 /* Returns true if the other voters are a majority without this node, and one of them has a sound
@@ -224,5 +247,6 @@ void node_health_tick(struct node *node) {
         propose_sample(node);
     }
     probe_reads(node);
+    watch_commits(node);
     check_damage(node);
 }

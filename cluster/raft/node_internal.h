@@ -90,6 +90,8 @@ struct node_health {
     uint64_t handovers; /* the value of core_disk_handovers that has been logged */
     uint64_t read_id;   /* the node's own read that waits, or 0 */
     uint64_t read_ms;   /* when that read or the last one began */
+    uint64_t commit;    /* the commit index at the last tick */
+    uint64_t commit_ms; /* when that index last grew, or no entry waited */
     uint64_t damaged_ms;
 };
 
@@ -278,6 +280,7 @@ void node_health_tick(struct node *node);
 void node_health_note_handover(struct node *node);
 void node_health_answered(struct node *node, uint64_t read_id);
 bool node_reads_hang(const struct node *node);
+bool node_commits_hang(const struct node *node);
 bool node_is_unfit(const struct node *node);
 /* Returns this node's frame_flags about its health. */
 uint8_t node_health_flags(const struct node *node);

@@ -255,6 +255,7 @@ void node_status_publish(struct node *node, bool with_members) {
     status->snapshot = node->snapshot_index;
     status->level = (uint16_t)fsm_level(node->fsm);
     status->reads_hang = node_reads_hang(node);
+    status->commits_hang = node_commits_hang(node);
     status->ready = node_is_current(node) && !status->reads_hang;
     status->is_voter = core_is_voter(node->core);
     status->is_sealed = is_sealed(node);

@@ -280,7 +280,7 @@ static bool can_serve(const struct group_detector *detector) {
 
     node_status(detector->leader, &status);
     return status.ready && status.stalled_ms < SYNC_MS && !status.is_disk_full &&
-           region_auditor_is_working(&detector->options->auditor);
+           !status.commits_hang && region_auditor_is_working(&detector->options->auditor);
 }
 
 static void run_round(struct group_detector *detector) {
