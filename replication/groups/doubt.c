@@ -45,6 +45,8 @@ static void sort_region(void *arg, const struct peer_region *region) {
         if (region->configured != NULL) {
             region_list_add(facts->configured_witnesses, REGION_LIST, region->name);
         }
+    } else {
+        facts->is_refused |= region->probes.is_refused;
     }
 }
 

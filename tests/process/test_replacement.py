@@ -254,6 +254,23 @@ def test_a_removed_site_that_boots_again_is_not_current(machines):
     eventually(lambda: state() == (False, ["current"]), 30, 0.5)
 
 
+def test_a_removed_site_is_not_ready_once_a_peer_refuses_it(machines):
+    east, west, europe, asia = machines[:4]
+    deploy(east, west, europe)
+    asia.join(*west.invite(f"{ASIA}={asia.host}"))
+    asia.start()
+    west.run("failover-group", "update", "all", "--add-region", ASIA)
+    west.run("failover-group", "update", "all", "--remove-region", EUROPE)
+    eventually(lambda: any((row["kind"], row["region"]) == ("region_not_member", EUROPE) for row in status(west)["notices"]), 30, 0.5)
+    assert attempt(europe, "health").returncode == 0
+    west.run("region", "remove", EUROPE, "--force")
+    eventually(lambda: attempt(europe, "health").returncode == 1, 30, 0.5)
+    done = attempt(europe, "health")
+    assert "redoubt region accept-state" in done.stdout + done.stderr
+    europe.run("region", "accept-state")
+    assert attempt(europe, "health").returncode == 0
+
+
 def test_a_peer_that_was_down_or_has_gone_back_learns_of_new_sites(machines):
     east, west, europe, asia, new = machines[:5]
     deploy(east, west, europe)
