@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 
 INSTALL_SECONDS = 600
+ENVIRONMENT = dict(os.environ)  # a test may later set a proxy that refuses everything, which is not meant for the installers
 RETRY_PAUSES = (5, 30)  # in seconds; a package server can fail for a moment, and a test that is skipped fails CI
 # The versions of conda-forge's packages. AWS's CLI and SDKs, and the languages that run them, are deliberately the newest.
 VERSIONS = {"ansible": "13.4.0", "coredns": "1.8.4", "kubernetes-node": "1.34.3", "etcd": "3.4.16", "kubernetes-client": "1.34.3",
@@ -67,7 +68,7 @@ def find_python_packages(module: str, *requirements: str) -> pathlib.Path:
 def run(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> None:
     try:
         subprocess.run(command, check=True, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                       timeout=INSTALL_SECONDS, cwd=cwd)
+                       timeout=INSTALL_SECONDS, cwd=cwd, env=ENVIRONMENT)
     except (OSError, subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
         raise LookupError(f"{command[0]} cannot install it: {str(getattr(error, 'stdout', None) or error)[-2000:]}") from error
 

@@ -94,3 +94,7 @@ def test_an_installation_outlasts_a_short_failure_of_its_server(tmp_path, monkey
     with pytest.raises(LookupError, match="cannot install it"):
         programs.cached("broken", "program", install)
     assert outcomes == ["true"]
+
+
+def test_an_installation_does_not_use_the_proxy_of_a_test(nowhere):
+    programs.run("sh", "-c", f'test "$https_proxy" != {nowhere}')
