@@ -322,8 +322,9 @@ def rotation(world):
     secret = world.functions[function] = Password(world, "app/" + function)
     secret.change("works", "CreateSecret", Name=secret.name, SecretString=secret.password, ClientRequestToken=token())
     while not secret.is_retired:
-        world.client.call("RotateSecret", SecretId=secret.name, ClientRequestToken=token(),
-                          RotationLambdaARN=world.functions.arn(function, world.plan.signing_region))
+        if world.has_majority_acks():  # the function needs linearizable reads, which `failover --alone` gives up until `protect`
+            world.client.call("RotateSecret", SecretId=secret.name, ClientRequestToken=token(),
+                              RotationLambdaARN=world.functions.arn(function, world.plan.signing_region))
         rest(world, 5)
 
 
