@@ -26,6 +26,16 @@ static enum errc is_to_be_shared(const struct op_context *context, bool *ret) {
     return code;
 }
 
+/* A token under a session key that is about to be replaced would fail on the next page. */
+static enum errc check_session_keys(struct op_context *context, bool is_shared) {
+    return is_shared && context->lacks_identities
+               ? err_set(context->err, ERR_UNAVAILABLE,
+                         "%s cannot continue a list until it has the identities. Try again, or "
+                         "call another region.",
+                         context->region)
+               : OK;
+}
+
 /* `key` is NULL for a token that is not shared. */
 static struct next_token_scope scope_of(const struct op_context *context, const char *operation,
                                         const char *query, const uint8_t *key) {
@@ -45,6 +55,9 @@ enum errc page_token_seal(struct op_context *context, const char *operation, con
     bool is_shared = false;
     enum errc code = is_to_be_shared(context, &is_shared);
 
+    if (check_session_keys(context, is_shared) != OK) {
+        return ERR_UNAVAILABLE;
+    }
     code = code == OK && is_shared ? session_derive_key(context, LABEL, &number, key) : code;
     if (code != OK) {
         return err_default(context->err, code);
@@ -80,6 +93,10 @@ enum errc page_token_open(struct op_context *context, const char *operation, con
                           const char *text, struct list_position *ret) {
     const bool is_shared = text[0] == SHARED;
     uint8_t key[DIGEST_SIZE];
+
+    if (check_session_keys(context, is_shared) != OK) {
+        return ERR_UNAVAILABLE;
+    }
     enum errc code = is_shared ? find_shared_key(context, text + 1, key) : OK;
 
     if (code != OK) {

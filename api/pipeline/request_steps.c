@@ -407,6 +407,7 @@ void request_context_fill(struct request *request, const struct view *view) {
         .web_providers = service->web_providers,
         .administration = {.accounts = service->administrators, .ops = service->admin_ops},
         .now_ms = request->now_ms,
+        .lacks_identities = serving_verdict(request->service, NULL, LACKS_IDENTITIES) != NULL,
         .is_early =
             service->clock != NULL && !region_clock_may_remove(service->clock, request->now_ms),
         .err = &request->err,
