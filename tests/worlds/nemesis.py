@@ -254,6 +254,8 @@ class Nemesis(Health):
             return datetime.datetime.fromisoformat(re.search(r"as it was at (\S+Z)", done.stdout)[1]).timestamp() - epoch
         region, first = region or self.choose_machines(whole_region=True), self.world.before_group
         moment = moment or self.rng.choice((first, *(self.rng.uniform(first, time.monotonic()) for _ in range(3))))
+        if self.world.plan.is_installed and max(first, self.world.before_secrets - 0.7) < moment < self.world.before_secrets:
+            moment = self.world.before_secrets  # the reader exists without its secret only for an instant, which chance would hardly ever hit
         if region == self.deployment.witness:  # it has no backups
             return self.rebuild(region)
         self.damage("restore", region, repair)

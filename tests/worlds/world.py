@@ -204,6 +204,7 @@ class World:
         else:
             deployment.create_group()
         reader = workloads.create_user(self, "reader")
+        self.before_secrets = time.monotonic()
         for name in (CONSTANT, CANARY):
             reader.call("CreateSecret", Name=name, SecretString=VALUE_MARK, ClientRequestToken=token())
         reader.call("iam:PutUserPolicy", UserName="reader", PolicyName="assume", PolicyDocument=workloads.policy("Allow", "sts:AssumeRole"))
