@@ -33,7 +33,7 @@ static void report_newcomer(struct judge *judge) {
     const char *own = judge->region->region;
 
     REPORT(judge, PROBLEM_REGION_NOT_MEMBER,
-           "The region is not a member of the group that protects an account, so "
+           "The region is not a member of the group that has its clients' secrets, so "
            "it is not current.");
     judge_ask(judge, CURE_IS_WANTED, own, SAYING("Should %s stay outside the group?", own));
     RUN(judge, IN(own), "If it is meant to stay outside", "region accept-state");
@@ -42,11 +42,14 @@ static void report_newcomer(struct judge *judge) {
     for (size_t i = 0; i < judge->overview->n_regions; i++) {
         const struct overview_region *member = &judge->overview->regions[i];
 
-        if (member->n_groups > 0 && !member->is_witness) {
-            RUN(judge, IN(member->region), "Then", "protect");
-            return;
+        for (size_t k = 0; k < member->n_groups && !member->is_witness; k++) {
+            if (member->groups[k].has_whole_account) {
+                RUN(judge, IN(member->region), "Then", "protect");
+                return;
+            }
         }
     }
+    ADVISE(judge, DECIDE, "Then add it to its former group with `redoubt failover-group update`.");
 }
 
 void judge_advise_without_copy(struct judge *judge, const char *condition) {

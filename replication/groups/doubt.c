@@ -152,13 +152,17 @@ static bool is_lost(const struct remembered_group *group, const struct doubt_fac
 }
 
 /* A group of a whole account goes on answering for a removed member's name. That region is then
- * outside a protected deployment, like a new one, and a balancer must not send it those clients. */
-static void note_removal(struct doubt *doubt, const struct doubt_facts *facts, uint64_t id) {
+ * outside a protected deployment, like a new one, and a balancer must not send it those clients.
+ * A region may leave a group with a prefix and go on with its other secrets. It counts as outside
+ * only if it was removed while it was down, because somebody has then taken it for lost. */
+static void note_removal(struct doubt *doubt, const struct doubt_facts *facts,
+                         const struct remembered_group *row) {
     AUTO(group_release) Redoubt__Group *left = NULL;
-    const Redoubt__Group *group = groups_find_id(facts->groups, id);
+    const Redoubt__Group *group = groups_find_id(facts->groups, row->id);
 
-    group = group == NULL && view_left_group(facts->view, id, &left) == OK ? left : group;
-    if (group != NULL && !group->config->is_deleted && group->config->prefix[0] == '\0' &&
+    group = group == NULL && view_left_group(facts->view, row->id, &left) == OK ? left : group;
+    if (group != NULL && !group->config->is_deleted &&
+        (group->config->prefix[0] == '\0' || !row->is_confirmed) &&
         !config_is_of_identities(group->config) && group_keeps_name(group->config, doubt->region)) {
         doubt->is_new = true;
         region_list_add(doubt->protected_names, REGION_LIST, doubt->region);
@@ -182,7 +186,7 @@ static bool remember_groups(struct doubt *doubt, const struct doubt_facts *facts
     size_t n_lost = 0;
 
     for (size_t i = 0; i < doubt->n_groups; i++) {
-        note_removal(doubt, facts, doubt->groups[i].id);
+        note_removal(doubt, facts, &doubt->groups[i]);
         if (is_lost(&doubt->groups[i], facts) && any_owes(doubt, facts, doubt->groups[i].members)) {
             doubt->groups[n_lost++] = doubt->groups[i];
         }
@@ -203,6 +207,7 @@ static bool remember_groups(struct doubt *doubt, const struct doubt_facts *facts
                                 group->config->members[k]->region);
             }
         }
+        row->is_confirmed = any_has_answered(doubt, row->members);
     }
     return n_lost > 0;
 }

@@ -19,6 +19,7 @@ void region_list_add(char *list, size_t size, const char *region);
 struct remembered_group {
     uint64_t id, version;
     char members[LIMIT_GROUP_MEMBERS * REGION_TEXT]; /* the other full members */
+    bool is_confirmed; /* one of them has answered since the start; the file lacks this */
 };
 
 struct doubt {
@@ -67,7 +68,7 @@ enum doubt_cause {
     DOUBT_NONE,
     DOUBT_LOST_GROUP, /* the file, a claimant or a configured witness points to a missing group */
     DOUBT_WENT_BACK,  /* the region has lost data, which may have included a group */
-    DOUBT_NEWCOMER,   /* the region has joined a protected deployment, but no group */
+    DOUBT_NEWCOMER,   /* a group answers for the region's clients, but the region is no member */
     DOUBT_UNHEARD,    /* no peer has answered since the start */
 };
 

@@ -289,6 +289,22 @@ def test_a_new_region_is_no_member(stays_outside):
         assert is_current(cluster, SPARE)
 
 
+@pytest.mark.parametrize("stays_outside", [True, False])
+def test_a_region_was_removed_from_a_prefix_while_it_was_down(start, stays_outside):
+    def update(*words):
+        groups.command(cluster, EAST, "failover-group", "update", GROUP, *words)
+    cluster = start(MAJORITY, members=[*REGIONS, SPARE])
+    update("--remove-region", SPARE)
+    cluster.kill(EUROPE)
+    update("--remove-region", EUROPE)
+    cluster.start(EUROPE)
+    time.sleep(5)
+    assert is_current(cluster, SPARE) and not is_current(cluster, EUROPE)
+    cure(cluster, "region_not_member", yes=stays_outside, leaves=["replicas_differ"],  # a removed region keeps its copies
+         **({} if stays_outside else {"decide": lambda node: update("--add-region", EUROPE)}))
+    eventually(lambda: is_current(cluster, EUROPE))
+
+
 def test_a_regions_only_node_is_cloned():
     with Cluster([EAST, WEST]) as cluster, clone(cluster.start(), WEST) as start_clone:
         expect_stop(start_clone())

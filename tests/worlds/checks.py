@@ -176,7 +176,7 @@ def check_serving(world, node):
         if time.monotonic() - began > READY_SECONDS:
             region = world.deployment.region_of(node)
             present = {"passes-current": balancer.passes(node, "/readyz?current"), "unanswered": answer.is_unavailable,
-                       "former-site": region in world.lost, "damaged-site": region in world.nemesis.damaged, "prefix": world.plan.prefix,
+                       "former-site": region in world.lost, "damaged-site": region in world.nemesis.damaged,
                        **{f"own-{fault.kind}": True for fault in faults + world.nemesis.active if node in fault.nodes}}
             world.report("serves", f"{node} passes /readyz, but has failed every read for {READY_SECONDS} s: {answer}",
                          [word for word, is_true in present.items() if is_true])

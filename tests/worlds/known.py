@@ -30,9 +30,6 @@ KNOWN = [
     Known("restored-member-denies-a-secret", "A restored member that reaches no other member passes /readyz, and answers NotFound for a secret "
           "that was created after its backup.",
           "serves", "restore damaged-site own-isolate !unanswered !passes-current !former-site", (82913,)),
-    Known("removed-site-of-a-prefix", "A site that was removed from a group with a prefix stays ready for its other secrets, and fails the group's "
-          "reads once its peers refuse it.",
-          "serves", "prefix former-site lost-site-back unanswered passes-current", (88464,)),
 
     # KMS keys
     Known("lost-key", "A member that has gone back to before a single-Region key of its own fails the reads of the secrets under that key, "
