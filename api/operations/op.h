@@ -110,10 +110,10 @@ struct op_context {
     struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct op_administration administration;
     int64_t now_ms;
-    bool is_early; /* the region's clock does not confirm `now_ms`: do not expire versions */
-    bool
-        lacks_identities; /* the region's session keys may still be replaced by those of the home */
-    struct err *err;      /* fill on failure */
+    bool is_early;   /* the region's clock does not confirm `now_ms`: do not expire versions */
+    struct err *err; /* fill on failure */
+    /* The region's session keys may still be replaced by those of the identities' home. */
+    bool lacks_identities;
     /* The secret that the request names, as authorization loaded it. NULL if the request names no
      * secret, or the secret does not exist. */
     const Redoubt__Secret *secret;

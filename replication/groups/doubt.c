@@ -151,10 +151,9 @@ static bool is_lost(const struct remembered_group *group, const struct doubt_fac
             (!left->config->is_deleted && left->config->version < group->version));
 }
 
-/* A group of a whole account goes on answering for a removed member's name. That region is then
- * outside a protected deployment, like a new one, and a balancer must not send it those clients.
- * A region may leave a group with a prefix and go on with its other secrets. It counts as outside
- * only if it was removed while it was down, because somebody has then taken it for lost. */
+/* A group goes on answering for a removed member's name, so a balancer must not send those clients
+ * to that region. But a region may leave a group with a prefix, and go on with its other secrets.
+ * It then counts as a newcomer only if it was down at the time, and so was taken for lost. */
 static void note_removal(struct doubt *doubt, const struct doubt_facts *facts,
                          const struct remembered_group *row) {
     AUTO(group_release) Redoubt__Group *left = NULL;
