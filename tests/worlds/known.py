@@ -30,6 +30,9 @@ KNOWN = [
     Known("restored-member-denies-a-secret", "A restored member that reaches no other member passes /readyz, and answers NotFound for a secret "
           "that was created after its backup.",
           "serves", "restore damaged-site own-isolate !unanswered !passes-current !former-site", (82913,)),
+    Known("forgotten-group-refuses-a-key", "A region whose whole data folder has gone back to before its first group, and that reaches no peer, "
+          "passes /readyz and gives a final refusal for a later access key.",
+          "serves", "snapshot started-alone damaged-site own-isolate !unanswered !passes-current !former-site", (88538,)),
 
     # KMS keys
     Known("lost-key", "A member that has gone back to before a single-Region key of its own fails the reads of the secrets under that key, "

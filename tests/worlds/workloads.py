@@ -298,6 +298,8 @@ class Password(Fact):
             assert answer.is_ok, answer
             return answer
         step, version = event["Step"], event["ClientRequestToken"]
+        if not self.world.has_majority_acks():  # from `failover --alone` until `protect`, a member's reads lag despite the header
+            time.sleep(0.2)
         stages = call("DescribeSecret")["VersionIdsToStages"]
         assert "AWSPENDING" in stages.get(version, ()), "the version is not pending"
         if step == "createSecret" and not self.current.call("GetSecretValue", SecretId=self.name, VersionId=version).is_ok:
@@ -322,9 +324,8 @@ def rotation(world):
     secret = world.functions[function] = Password(world, "app/" + function)
     secret.change("works", "CreateSecret", Name=secret.name, SecretString=secret.password, ClientRequestToken=token())
     while not secret.is_retired:
-        if world.has_majority_acks():  # the function needs linearizable reads, which `failover --alone` gives up until `protect`
-            world.client.call("RotateSecret", SecretId=secret.name, ClientRequestToken=token(),
-                              RotationLambdaARN=world.functions.arn(function, world.plan.signing_region))
+        world.client.call("RotateSecret", SecretId=secret.name, ClientRequestToken=token(),
+                          RotationLambdaARN=world.functions.arn(function, world.plan.signing_region))
         rest(world, 5)
 
 
