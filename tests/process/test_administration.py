@@ -127,7 +127,8 @@ def test_status(running, root):
     running.start(lost)
     running.kill(WEST)
     problems = eventually(lambda: [row for row in json.loads(cli(running, "status", "--json", *endpoint)[1])["problems"] if row["region"] == WEST])
-    assert problems[0]["urgent"] and f"redoubt region promote {WEST}" in problems[0]["fix"]
+    assert problems[0]["urgent"] and f"redoubt region remove {WEST} --force" in problems[0]["fix"]
+    assert "region promote" not in problems[0]["fix"], "no region has a replica"
     running.start(WEST)
 
 
