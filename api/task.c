@@ -27,7 +27,13 @@ char *task_keep_text(struct task *task, struct buf *text) {
 }
 
 const struct node_status *task_status(struct task *task) {
+    unsigned level = 0;
+
     node_status(task->service->node, &task->status);
+    /* The node publishes its status after a turn, so the view may show a higher level already. */
+    if (task->view != NULL && view_level(task->view, &level) == OK && level > task->status.level) {
+        task->status.level = (uint16_t)level;
+    }
     return &task->status;
 }
 
