@@ -31,7 +31,8 @@ const struct node_status *task_status(struct task *task) {
 
     node_status(task->service->node, &task->status);
     /* The node publishes its status after a turn, so the view may show a higher level already. */
-    if (task->view != NULL && view_level(task->view, &level) == OK && level > task->status.level) {
+    if (task->view != NULL && task->service->engine != NULL &&
+        view_level(task->view, &level) == OK && level > task->status.level) {
         task->status.level = (uint16_t)level;
     }
     return &task->status;
