@@ -30,7 +30,8 @@ const struct node_status *task_status(struct task *task) {
     unsigned level = 0;
 
     node_status(task->service->node, &task->status);
-    /* The node publishes its status after a turn, so the view may show a higher level already. */
+    /* The Raft thread updates the status a moment after the store. Just after `node raise-level`,
+     * only the store has the new feature level. */
     if (task->view != NULL && task->service->engine != NULL &&
         view_level(task->view, &level) == OK && level > task->status.level) {
         task->status.level = (uint16_t)level;

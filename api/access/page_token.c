@@ -26,7 +26,8 @@ static enum errc is_to_be_shared(const struct op_context *context, bool *ret) {
     return code;
 }
 
-/* A token under a session key that is about to be replaced would fail on the next page. */
+/* The key of a shared token is derived from a session key. A region that lacks the identities will
+ * soon get other session keys, so it can neither issue nor check such a token. */
 static enum errc check_session_keys(struct op_context *context, bool is_shared) {
     return is_shared && context->lacks_identities
                ? err_set(context->err, ERR_UNAVAILABLE,

@@ -112,7 +112,8 @@ struct op_context {
     int64_t now_ms;
     bool is_early;   /* the region's clock does not confirm `now_ms`: do not expire versions */
     struct err *err; /* fill on failure */
-    /* The region's session keys may still be replaced by those of the identities' home. */
+    /* The region has not yet copied the IAM identities from their home region. That copy will
+     * replace its session keys. */
     bool lacks_identities;
     /* The secret that the request names, as authorization loaded it. NULL if the request names no
      * secret, or the secret does not exist. */

@@ -151,9 +151,9 @@ static bool is_lost(const struct remembered_group *group, const struct doubt_fac
             (!left->config->is_deleted && left->config->version < group->version));
 }
 
-/* A group goes on answering for a removed member's name, so a balancer must not send those clients
- * to that region. But a region may leave a group with a prefix, and go on with its other secrets.
- * It then counts as a newcomer only if it was down at the time, and so was taken for lost. */
+/* Marks this region as a newcomer, which fails /readyz?current, if a group has removed it but still
+ * serves the clients that sign for its name. A region that leaves a group with a prefix may go on
+ * serving its other secrets, so it is marked only if it was down during the removal. */
 static void note_removal(struct doubt *doubt, const struct doubt_facts *facts,
                          const struct remembered_group *row) {
     AUTO(group_release) Redoubt__Group *left = NULL;
