@@ -80,7 +80,7 @@ struct backup_manager {
     /* The lock protects the remaining members. */
     bool is_stopping;
     bool is_broken; /* the target has lost data, so a new log series must begin */
-    uint64_t quiet; /* up to this index, the target lacks only heartbeats */
+    uint64_t quiet; /* up to this index, the target lacks only heartbeats that no backup needs */
     /* The log must reach the index of each backup, so no heartbeat waits during and after one. */
     enum { LOG_MAY_WAIT, LOG_BACKUP_RUNS, LOG_BACKUP_ENDED } haste;
     uint64_t safe_ms; /* monotonic; writes applied before this time can be restored; 0: unknown */

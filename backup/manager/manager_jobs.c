@@ -69,6 +69,7 @@ static enum errc take_into(struct backup_manager *manager, struct repository *re
     options.series = series[0] != '\0' ? series : NULL;
     manager_lock(manager);
     manager->haste = LOG_BACKUP_RUNS;
+    manager->quiet = 0;
     manager_unlock(manager);
     code = code == OK ? backup_take(&options, ret, err) : code;
     manager_lock(manager);

@@ -33,7 +33,7 @@ def test_an_idle_protected_account_uploads_nothing_and_loses_nothing():
 
         # The log has to lead from one backup to the next, although only heartbeats lie between them.
         backups.backup(cluster, WEST, "create")
-        settle()
+        backups.wait_safe(cluster, WEST)  # The status must not report a lag of 0 while the new backup lacks those heartbeats.
         assert groups.command(cluster, WEST, "backup", "verify")["log_proven"]
         client.put_secret_value(SecretId="db", SecretString="second")
         settle()
