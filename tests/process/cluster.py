@@ -346,6 +346,10 @@ class Cluster:
             if node in self.processes and node not in self.paused:
                 eventually(lambda node=node: ready(node), seconds, what=f"health of {node}")
 
+    def wait_current(self, name):
+        """Waits until the region has heard from a peer, which may be after its nodes are ready."""
+        eventually(lambda: not any(self.why_not_ready(node, "/readyz?current") for node in self.nodes_of(name)), what=f"{name} to be current")
+
     def wait_idle(self, seconds=WAIT_SECONDS):
         """Waits until the running regions have finished their background work. They must run the current release."""
         wait_idle({region: [self.node_data(node) / "admin.sock" for node in self.nodes_of(region) if node in self.processes and node not in self.paused]

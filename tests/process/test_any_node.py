@@ -22,8 +22,7 @@ def cluster():
     print(f"REDOUBT_SEED={SEED}")
     with Cluster(regions=[REGION, OTHER], nodes=3) as running:
         running.start()
-        # A ready node marks its answers as possibly old until its region has heard from a peer.
-        eventually(lambda: not any(running.why_not_ready(node, "/readyz?current") for node in running.nodes_of(REGION)))
+        running.wait_current(REGION)  # Until then, a node marks its answers as possibly old.
         yield running
 
 

@@ -86,8 +86,7 @@ class Deployment:
     """Two regions of three nodes. The operations act on `region`, and are sent to a follower."""
 
     def __init__(self, rotating, region):
-        # AcceptRegionState is refused until the region has heard from a peer, which may be after its nodes are ready.
-        eventually(lambda: not any(rotating.cluster.why_not_ready(node, "/readyz?current") for node in rotating.cluster.nodes_of(region)))
+        rotating.cluster.wait_current(region)  # Until then, AcceptRegionState is refused.
         self.cluster, self.region = rotating.cluster, region
         self.other = WEST if region == EAST else EAST
         self.node = self.cluster.followers(region)[0]
