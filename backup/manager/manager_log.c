@@ -249,6 +249,7 @@ static bool may_skip_upload(struct backup_manager *manager) {
     const bool waits = !is_urgent && archive_may_wait(manager->log.archive, &quiet);
 
     manager_lock(manager);
+    /* A backup may have begun while the lock was released, and it needs the heartbeats. */
     manager->quiet = waits && manager->haste == LOG_MAY_WAIT ? quiet : 0;
     manager_unlock(manager);
     return waits;

@@ -19,7 +19,8 @@ void region_list_add(char *list, size_t size, const char *region);
 struct remembered_group {
     uint64_t id, version;
     char members[LIMIT_GROUP_MEMBERS * REGION_TEXT]; /* the other full members */
-    bool is_confirmed; /* one of them has answered since the start; the file lacks this */
+    /* One of `members` has answered since this process started. The flag is never saved. */
+    bool is_confirmed;
 };
 
 struct doubt {
