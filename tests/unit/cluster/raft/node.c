@@ -451,6 +451,7 @@ static void test_a_large_backlog_takes_turns(void **state) {
     enum { BACKLOG = 20, WRITES = 10 };
     char description[2 * LIMIT_ENTRY_BACKLOG];
     struct waiter backlog[BACKLOG], client;
+    uint64_t written[WRITES];
 
     memset(description, 'x', sizeof(description) - 1);
     description[sizeof(description) - 1] = '\0';
@@ -465,12 +466,13 @@ static void test_a_large_backlog_takes_turns(void **state) {
     for (int i = 0; i < WRITES; i++) {
         propose(&client, "one");
         waiter_wait(&client);
-        for (int k = 0; k < BACKLOG; k++) {
-            assert_int_not_equal(client.last_index, backlog[k].last_index);
-        }
+        written[i] = client.last_index;
     }
-    for (int i = 0; i < BACKLOG; i++) {
-        waiter_wait(&backlog[i]);
+    for (int k = 0; k < BACKLOG; k++) {
+        waiter_wait(&backlog[k]);
+        for (int i = 0; i < WRITES; i++) {
+            assert_int_not_equal(written[i], backlog[k].last_index);
+        }
     }
     stop();
 }
