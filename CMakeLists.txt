@@ -85,7 +85,8 @@ house_folder(rotation cluster PkgConfig::JANSSON ${CMAKE_DL_LIBS})
 target_include_directories(rotation SYSTEM PRIVATE ${POSTGRES_INCLUDE_DIRS} ${MARIADB_INCLUDE_DIRS})
 house_protobuf(backup backup/backup.proto)
 house_folder(backup cluster PkgConfig::CURL)
-house_protobuf(api api/access/key_questions.proto api/access/session.proto api/restore/past_secrets.proto)
+house_protobuf(api api/access/key_questions.proto api/access/session.proto api/restore/past_secrets.proto
+               api/restore/undo/items.proto)
 # The console: scripts/console says what becomes of it without npm.
 set(CONSOLE_FILES ${CMAKE_BINARY_DIR}/generated/console_files.c)
 file(GLOB_RECURSE CONSOLE_SOURCES CONFIGURE_DEPENDS console/src/* console/*.json console/*.mjs console/*.html console/*.svg)

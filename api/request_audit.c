@@ -457,7 +457,7 @@ static void write_unsigned_caller(struct buf *out, const struct request *request
     const char *user = task->by + address_len + (task->by[address_len] != '\0' ? 1 : 0);
 
     buf_append_str(out, "\"userIdentity\":");
-    if ((request->op->admin.via & VIA_SOCKET) != 0) {
+    if ((request->op->admin.via & VIA_SOCKET) != 0 && task->record.identity == NULL) {
         json_text_behind(out, "{\"type\":\"Administrator\",\"principalId\":", task->by,
                          address_len);
         audit_member_write(out, ",\"accountId\":", task->record.account);

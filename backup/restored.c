@@ -4,13 +4,13 @@
 
 #include <string.h>
 
-static enum errc read_since(struct restored *restored, struct repository *repository,
-                            struct err *err) {
+enum errc restored_read_since(struct restored *restored, struct repository *repository,
+                              int64_t now_ms, struct err *err) {
     const struct rebuilt *rebuilt = &restored->rebuilt;
     struct since_options options = {.repository = repository,
                                     .engine = rebuilt->engine,
                                     .index = rebuilt->index,
-                                    .now_ms = world_wall_ms(repository_world(repository)),
+                                    .now_ms = now_ms,
                                     .moment_ms =
                                         rebuilt->is_exact ? restored->at_ms : rebuilt->moment_ms};
     Redoubt__Backup *backup = NULL;
@@ -54,7 +54,10 @@ enum errc restored_review(struct restored *restored, struct repository *reposito
                           struct err *err) {
     const struct rebuilt *rebuilt = &restored->rebuilt;
     struct history history;
-    enum errc code = restored->at_ms != REBUILD_LATEST ? read_since(restored, repository, err) : OK;
+    enum errc code = restored->at_ms != REBUILD_LATEST
+                         ? restored_read_since(restored, repository,
+                                               world_wall_ms(repository_world(repository)), err)
+                         : OK;
 
     if (code != OK) {
         return code;

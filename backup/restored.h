@@ -20,5 +20,8 @@ struct restored {
 /* Compares the rebuilt state with the rest of the target. The state's engine must be open. */
 MUSTCHECK enum errc restored_review(struct restored *restored, struct repository *repository,
                                     struct err *err);
+/* Fills in only `since` and `since_why`. Sign-outs that have expired by `now_ms` are left out. */
+MUSTCHECK enum errc restored_read_since(struct restored *restored, struct repository *repository,
+                                        int64_t now_ms, struct err *err);
 
 #endif

@@ -27,6 +27,7 @@ struct note {
     bool is_there;                    /* the item was written rather than deleted */
     bool is_active;                   /* false for a disabled access key */
     bool is_new;                      /* the change created a KMS key */
+    bool is_withdrawn;                /* see struct since_item */
     uint8_t permissions[PERMISSIONS]; /* a digest of the item's permissions */
 };
 
@@ -47,7 +48,7 @@ static int by_name(const void *left, const void *right) {
 }
 
 /* Keeps only the last recorded change of each item. `is_new` remains set if any of the item's
- * changes had it set. */
+ * changes had it set. Only the reactivation of an access key clears `is_withdrawn`. */
 static void condense(struct reading *reading) {
     size_t kept = 0;
 
@@ -59,6 +60,8 @@ static void condense(struct reading *reading) {
         struct note *note = &reading->notes[i];
         if (kept > 0 && strcmp(reading->notes[kept - 1].name, note->name) == 0) {
             note->is_new = note->is_new || reading->notes[kept - 1].is_new;
+            note->is_withdrawn =
+                note->is_withdrawn || (!note->is_active && reading->notes[kept - 1].is_withdrawn);
             free(reading->notes[--kept].name);
         }
         reading->notes[kept++] = *note;
@@ -151,6 +154,7 @@ static struct note note_of(const Redoubt__DirectoryEntry *entry) {
 
     if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY) {
         note.is_active = entry->access_key->active;
+        note.is_withdrawn = !note.is_active;
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_USER) {
         add_message(digest, entry->user->permissions ? &entry->user->permissions->base : NULL);
         for (size_t i = 0; i < entry->user->n_group_ids; i++) {
@@ -230,8 +234,13 @@ static void note_sign_outs(struct reading *reading, const Redoubt__SignOutsMerge
 
         sign_outs_expire(&row->records, reading->now_ms);
         if (row->records.len > 0 && row->identity != NULL) {
+            struct sign_out all = {.began_ms = 0};
+            const bool is_withdrawn =
+                sign_outs_find(&row->records, SIGN_OUT_ALL, SIGN_OUT_ALL, &all) &&
+                all.began_ms > reading->after_ms;
+
             (void)snprintf(name, sizeof(name), SIGN_OUT "%s", row->identity);
-            add_note(reading, name, &(struct note){.is_there = true});
+            add_note(reading, name, &(struct note){.is_there = true, .is_withdrawn = is_withdrawn});
         }
     }
 }
@@ -430,7 +439,8 @@ static enum errc judge_all(struct reading *reading, struct engine *engine, struc
     for (size_t i = 0; i < reading->n; i++) {
         const enum since_kind kind = judge(view, &reading->notes[i]);
         if (kind != SINCE_KINDS) {
-            ret->items[ret->n++] = (struct since_item){kind, reading->notes[i].name};
+            ret->items[ret->n++] =
+                (struct since_item){kind, reading->notes[i].name, reading->notes[i].is_withdrawn};
             reading->notes[i].name = NULL;
         }
     }

@@ -26,6 +26,9 @@ struct since_item {
     /* A directory entry's name (storage/directory.h), "kms-key/ACCOUNT/ID",
      * "secret/ACCOUNT/NAME", or "sign-out/ID" with the unique id of a user or role. */
     char *name;
+    /* An access key was inactive in the end or when it was deleted, or all sessions of a user were
+     * signed out. */
+    bool is_withdrawn;
 };
 
 struct since {

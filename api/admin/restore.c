@@ -2,7 +2,7 @@
  *
  * `document` holds PastSecrets of one account in base64, and the answer has a row for each secret.
  * Both operations are idempotent, so a caller can repeat a request whose answer was lost. */
-#include "api/admin/admin.h"
+#include "api/admin/restore_route.h"
 #include "api/audit_shape.h"
 #include "api/restore/import_plan.h"
 #include "api/restore/restore_plan.h"
@@ -19,8 +19,10 @@
 enum { TURN = 16 };
 
 /* With `force`, a restored secret's replicas overwrite same-named secrets in other regions. */
-#define IN(X) IN_ACCOUNT(X) IN_DOCUMENT(X) IN_HOW(X, F_NONE) IN_FORCE(X)
+#define IMPORT_IN(X) IN_ACCOUNT(X) IN_DOCUMENT(X) IN_HOW(X, F_NONE) IN_FORCE(X)
+#define IN(X)        IMPORT_IN(X) IN_ROUTE(X)
 OP_IN(IN)
+OP_IN_SUBSET(import, IMPORT_IN)
 
 struct work {
     struct wire_memory memory;
@@ -326,20 +328,37 @@ static enum errc check_how(struct task *task) {
     return admin_check_how(task, in->how, "dry-run namesakes");
 }
 
+/* A primary of an earlier release takes no request from a peer. This region then answers itself,
+ * and tells the caller where to run the command. */
+static enum errc route_secrets(struct task *task) {
+    char region[LIMIT_REGION_NAME + 1];
+    unsigned level = 0;
+
+    return peer_regions_find_below(task->service->regions, LEVEL_OF_UNDO, region, &level)
+               ? restore_secrets(task)
+               : restore_route(task, restore_secrets);
+}
+
+static enum errc check_restore(struct task *task) {
+    const enum errc code = restore_admit(task);
+
+    return code == OK ? check_how(task) : code;
+}
+
 const struct op op_admin_restore_backup_secrets = {
-    ADMIN_OP(WRITE, "RestoreBackupSecrets", "POST /v1/backup/secrets", FOR_SOCKET),
+    ADMIN_OP(WRITE, "RestoreBackupSecrets", "POST /v1/backup/secrets", FOR_SOCKET | VIA_PEER),
     .summary = "Restore secrets to the state that they had in a backup",
     .in = &in_shape,
     .admin.report = &restore_page_json,
-    .admin.check = check_how,
-    .admin.run = restore_secrets,
+    .admin.check = check_restore,
+    .admin.run = route_secrets,
 };
 
 const struct op op_admin_import_secrets = {
     ADMIN_OP(WRITE, "ImportSecrets", "POST /v1/secrets/import", FOR_SOCKET),
     .summary = "Import secrets from another system. If `how` is `namesakes`, existing secrets of "
                "the same name are replaced",
-    .in = &in_shape,
+    .in = &import_shape,
     .admin.report = &restore_page_json,
     .admin.check = check_how,
     .admin.run = restore_secrets,

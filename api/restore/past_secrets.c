@@ -10,6 +10,7 @@
 #include "storage/groups/group_role.h"
 #include "storage/vault.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -75,8 +76,9 @@ static enum errc add_group_links(struct writing *writing, const char *account) {
     for (size_t i = 0; lookup.group != NULL && i < grouped->n_replicas && links->n < LIMIT_REPLICAS;
          i++) {
         const Redoubt__GroupReplica *replica = grouped->replicas[i];
-        if (strcmp(replica->region, writing->source->region) == 0 || replica->is_unlisted ||
-            has_link(links, replica->region) ||
+        if ((strcmp(replica->region, writing->source->region) == 0 &&
+             !writing->source->may_travel) ||
+            replica->is_unlisted || has_link(links, replica->region) ||
             (replica->via == NULL &&
              group_find_member(lookup.group->config, replica->region) == NULL)) {
             continue;
@@ -94,10 +96,18 @@ static enum errc add_group_links(struct writing *writing, const char *account) {
 }
 
 /* Only the source can tell which key the secret's alias meant at that time. */
-static enum errc mark_former_keys(const struct writing *writing, const char *account) {
+static enum errc note_keys(struct writing *writing, const char *account) {
+    const struct past_source *source = writing->source;
     AUTO(secret_keys_fini) struct secret_keys keys = {.present = NULL};
-    const enum errc code = view_secret_keys(writing->source->view, account, writing->secret, &keys);
+    const enum errc code = view_secret_keys(source->view, account, writing->secret, &keys);
 
+    if (source->returns_cb != NULL && keys.present != NULL) {
+        char owner[LIMIT_ACCOUNT + 1], item[sizeof("key//") + LIMIT_ACCOUNT + LIMIT_ALIAS];
+        const char *id = vault_key_of(account, keys.present, owner);
+
+        (void)snprintf(item, sizeof(item), "key/%s/%s", owner, id);
+        FIELD_SET(&writing->past, key_returns, source->returns_cb(source->returns_arg, item));
+    }
     for (size_t i = 0; code == OK && i < writing->secret->n_versions; i++) {
         Redoubt__Version *version = writing->secret->versions[i];
         Redoubt__RegionalName former = REDOUBT__REGIONAL_NAME__INIT;
@@ -125,7 +135,7 @@ static enum errc load(struct writing *writing, const char *account, const char *
     if (code == OK && writing->secret->group != NULL) {
         code = add_group_links(writing, account);
     }
-    code = code == OK ? mark_former_keys(writing, account) : code;
+    code = code == OK ? note_keys(writing, account) : code;
     if (code != OK) {
         return code;
     }
@@ -265,6 +275,7 @@ enum errc past_secret_write(const struct past_source *source, const char *accoun
     enum errc code = load(&writing, account, name);
 
     writing.past.account = (char *)(uintptr_t)account;
+    writing.past.region = source->may_travel ? (char *)(uintptr_t)source->region : NULL;
     if (code == OK) {
         code = write_part(&writing, is_bare, place, out, &cause);
     }

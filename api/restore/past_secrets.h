@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/errc.h"
 #include "crypto/keyring.h"
+#include "storage/groups/groups.h"
 #include "storage/view.h"
 
 #include <stdbool.h>
@@ -16,6 +17,12 @@ struct past_source {
     const struct view *view;
     struct keyring *keyring; /* holds the root key of the rebuilt state */
     const char *region;
+    /* The secrets may be restored in another region, so they name `region` like any other. */
+    bool may_travel;
+    const Redoubt__Groups *groups; /* the running region's failover groups; may be NULL */
+    /* Returns true if an undo is about to restore the item of this name. May be NULL. */
+    bool (*returns_cb)(const void *arg, const char *item);
+    const void *returns_arg;
 };
 
 /* Tracks progress through a secret that needs several requests. Must be zeroed initially. */

@@ -1,8 +1,11 @@
 #include "api/restore/restore_plan.h"
 
 #include "api/restore/plan.h"
+#include "api/restore/policy_changes.h"
 #include "base/bytes.h"
+#include "state/commands/groups/group_valid.h"
 #include "state/commands/state.h"
+#include "storage/groups/group_keys.h"
 #include "storage/rotation.h"
 
 #include <stdio.h>
@@ -194,6 +197,11 @@ static void restore_versions(struct plan *plan) {
 
 /* --- links --- */
 
+/* Returns true for a former member that is no longer a peer, and so cannot hold a replica. */
+static bool has_left(const struct plan *plan, const Redoubt__Link *link) {
+    return plan->past->region != NULL && !peer_regions_know(plan->context->regions, link->region);
+}
+
 /* Finds the regions in which the secret had a replica at the time of the backup, but has none now.
  * If `forces_links` is set, regions whose link has failed are included too. */
 static void find_targets(struct plan *plan, struct plan_targets *ret) {
@@ -202,8 +210,8 @@ static void find_targets(struct plan *plan, struct plan_targets *ret) {
         const Redoubt__Link *link = plan->past->links[i];
         /* A secret that is created again must name the members too, because their keys may differ.
          */
-        if (plan_group_serves(plan, link->region) &&
-            (plan->now != NULL || strcmp(link->region, plan->context->region) == 0)) {
+        if (strcmp(link->region, plan->context->region) == 0 ||
+            (plan_group_serves(plan, link->region) ? plan->now != NULL : has_left(plan, link))) {
             continue;
         }
         if (plan->now == NULL || !plan_has_link(plan, link->region, !plan->context->forces_links)) {
@@ -229,10 +237,16 @@ static void restore_links(struct plan *plan) {
 
 /* --- policy, tags and description --- */
 
+static void note_statement(void *arg, char sign, const char *text) {
+    restore_row_note(arg, "%c resource policy: %s.", sign, text);
+}
+
 static void restore_policy(struct plan *plan) {
     Redoubt__PolicySet set = REDOUBT__POLICY_SET__INIT;
 
     if (!texts_are_equal(plan->now != NULL ? plan->now->policy : NULL, plan->then->policy)) {
+        policy_changes_each(plan->then->policy, plan->now != NULL ? plan->now->policy : NULL,
+                            note_statement, plan->row);
         PLAN_COMMAND(plan, set);
         set.policy = plan->then->policy;
         plan_add(plan, COMMAND_POLICY_SET, &set.base);
@@ -371,17 +385,29 @@ static bool brings_values(const struct plan *plan) {
     return false;
 }
 
+/* The backup of another member names that member's key, of which this region has a counterpart. */
+static const char *former_key_here(const struct plan *plan) {
+    const Redoubt__PastSecret *past = plan->past;
+    const char *here = plan->context->region, *name = NULL;
+
+    return past->region != NULL && strcmp(past->region, here) != 0 && plan->group.group != NULL &&
+                   grouped_is_valid(past->regions) &&
+                   group_key_in(plan->group.group->config, past->regions, here, &name)
+               ? name
+               : plan->then->kms_key_id;
+}
+
 /* Chooses the KMS key that the secret had in the backup, or another key (plan_replace_key) if that
  * key can no longer encrypt. If the secret still uses the backup's key and no value needs to be
  * encrypted, the key is kept even if it is unusable, because its deletion may yet be cancelled.
  * Returns false if the secret is refused. */
 static bool choose_key(struct plan *plan) {
     const struct vault_place place = plan_place(plan, "RequestToValidateKeyAccess");
-    const char *wanted = kms_key_or_default(plan->then->kms_key_id);
+    const char *wanted = kms_key_or_default(former_key_here(plan));
     enum errc code;
 
     plan->kms_key_id = wanted;
-    if (wanted == NULL) {
+    if (wanted == NULL || (plan->context->is_dry_run && plan->past->key_returns)) {
         return true;
     }
     if (plan->now != NULL && texts_are_equal(plan->now->kms_key_id, wanted) &&

@@ -25,7 +25,7 @@ struct restore_context {
     const char *region;
     const struct quotas *quotas;
     const struct world *world;        /* only for an import: generates the suffixes of ARNs */
-    struct peer_regions *regions;     /* only for an import: the regions that can hold replicas */
+    struct peer_regions *regions;     /* the regions that can hold replicas */
     struct lockout_checker *lockouts; /* only for an import; NULL skips the lockout check */
     int64_t now_ms;
     bool is_dry_run;     /* encrypt nothing, and produce no commands */

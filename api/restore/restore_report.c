@@ -1,6 +1,7 @@
 #include "api/restore/restore_report.h"
 
 #include "base/check.h"
+#include "model/json_text.h"
 #include "state/commands/secret_ops.h"
 
 #include <stdarg.h>
@@ -68,6 +69,7 @@ void restore_row_fill(struct restore_row *row, const char *account, const char *
 
 void restore_row_note(struct restore_row *row, const char *fmt, ...) {
     const size_t len = strlen(row->note);
+    char *end = row->note + sizeof(row->note) - sizeof("...");
     va_list args;
 
     if (len + 1 < sizeof(row->note)) {
@@ -77,6 +79,10 @@ void restore_row_note(struct restore_row *row, const char *fmt, ...) {
         (void)vsnprintf(row->note + len + (len > 0), sizeof(row->note) - len - (len > 0), fmt,
                         args);
         va_end(args);
+    }
+    if (strlen(row->note) + 1 == sizeof(row->note)) {
+        memcpy(row->note + json_text_cut(row->note, (size_t)(end - row->note)), "...",
+               sizeof("..."));
     }
 }
 

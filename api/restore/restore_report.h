@@ -47,7 +47,7 @@ extern const struct json_struct restore_row_json;
  * region (`now`). `now` is NULL if the region has no such secret. */
 void restore_row_fill(struct restore_row *row, const char *account, const char *suffix,
                       const Redoubt__Secret *then, const Redoubt__Secret *now);
-/* Appends a sentence to row->note, and truncates what does not fit. */
+/* Appends a sentence to row->note, and replaces what does not fit by "...". */
 void restore_row_note(struct restore_row *row, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 struct restore_page {

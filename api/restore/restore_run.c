@@ -1,14 +1,16 @@
 #include "api/restore/restore_run.h"
 
-#include "storage/view_names.h"
+#include "storage/groups/group_role.h"
 
 #include <string.h>
 
 struct run {
     const struct past_source *source;
-    const struct secret_choice *choice;
+    const struct secret_choice *choice; /* NULL selects the `n_listed` secrets in `listed` */
+    const struct name_place *listed;
+    size_t n_listed;
     struct restore_sink *sink;
-    struct name_place batch[RESTORE_ROWS]; /* selected secrets of one account */
+    struct name_place batch[RESTORE_ROWS]; /* selected secrets of one account and group */
     size_t n;
     struct name_place after; /* the last name scanned; the next batch starts after it */
     bool is_over;
@@ -21,6 +23,22 @@ static enum errc check_cancelled(const struct run *run, struct err *err) {
                                                 : OK;
 }
 
+static const Redoubt__Group *group_of(const struct run *run, const struct name_place *place) {
+    return groups_find_secret(run->source->groups, place->account, place->name);
+}
+
+/* Returns false if the secret has to wait for the next batch. */
+static bool add_to_batch(struct run *run, const struct name_place *place) {
+    if (run->n == ARRAY_LEN(run->batch) ||
+        (run->n > 0 && (strcmp(run->batch[0].account, place->account) != 0 ||
+                        group_of(run, &run->batch[0]) != group_of(run, place)))) {
+        run->is_over = false;
+        return false;
+    }
+    run->batch[run->n++] = *place;
+    return true;
+}
+
 static bool select_secret(void *arg, const struct name_place *place,
                           const Redoubt__Secret *secret) {
     struct run *run = arg;
@@ -28,13 +46,8 @@ static bool select_secret(void *arg, const struct name_place *place,
     if (atomic_load(run->sink->is_cancelled)) {
         return false;
     }
-    if (secret_choice_takes(run->choice, place->account, secret)) {
-        if (run->n == ARRAY_LEN(run->batch) ||
-            (run->n > 0 && strcmp(run->batch[0].account, place->account) != 0)) {
-            run->is_over = false;
-            return false;
-        }
-        run->batch[run->n++] = *place;
+    if (secret_choice_takes(run->choice, place->account, secret) && !add_to_batch(run, place)) {
+        return false;
     }
     run->after = *place;
     return true;
@@ -42,11 +55,16 @@ static bool select_secret(void *arg, const struct name_place *place,
 
 static enum errc select_batch(struct run *run, struct err *err) {
     const bool is_first = run->after.account[0] == '\0';
-    enum errc code;
+    enum errc code = OK;
 
     run->n = 0;
     run->is_over = true;
-    code = view_each_name(run->source->view, is_first ? NULL : &run->after, select_secret, run);
+    for (; run->n_listed > 0 && add_to_batch(run, run->listed); run->n_listed--) {
+        run->listed++;
+    }
+    if (run->choice != NULL) {
+        code = view_each_name(run->source->view, is_first ? NULL : &run->after, select_secret, run);
+    }
     if (code != OK) {
         return err_set(err, code, "cannot list the secrets in the backup: %s", errc_sentence(code));
     }
@@ -76,6 +94,9 @@ static enum errc send_some(struct run *run, bool is_bare, size_t *at, struct pas
         code = err_set(err, ERR_LIMIT_EXCEEDED, "secret %s is too large for a request",
                        run->batch[*at].name);
     } else if (code == OK) {
+        const Redoubt__Group *group = group_of(run, &run->batch[0]);
+
+        run->sink->group = group != NULL && !group->is_leaving ? group->config->name : NULL;
         code = run->sink->send(run->sink, run->batch[0].account, &body,
                                is_bare || run->sink->is_dry_run, err);
     }
@@ -147,14 +168,24 @@ static enum errc restore_batch(struct run *run, bool only_deleted, struct err *e
     return code;
 }
 
-enum errc restore_run(const struct past_source *source, const struct secret_choice *choice,
-                      bool only_deleted, struct restore_sink *sink, struct err *err) {
-    struct run run = {.source = source, .choice = choice, .sink = sink};
+static enum errc restore_all(struct run *run, bool only_deleted, struct err *err) {
     enum errc code = OK;
 
-    while (code == OK && !run.is_over) {
-        code = restore_batch(&run, only_deleted, err);
+    while (code == OK && !run->is_over) {
+        code = restore_batch(run, only_deleted, err);
     }
-    report_last(&run);
+    report_last(run);
     return code;
+}
+
+enum errc restore_run(const struct past_source *source, const struct secret_choice *choice,
+                      bool only_deleted, struct restore_sink *sink, struct err *err) {
+    return restore_all(&(struct run){.source = source, .choice = choice, .sink = sink},
+                       only_deleted, err);
+}
+
+enum errc restore_run_list(const struct past_source *source, const struct name_place *places,
+                           size_t n, struct restore_sink *sink, struct err *err) {
+    return restore_all(
+        &(struct run){.source = source, .listed = places, .n_listed = n, .sink = sink}, false, err);
 }

@@ -6,6 +6,7 @@
 #include "api/restore/past_secrets.h"
 #include "api/restore/restore_report.h"
 #include "api/restore/secret_choice.h"
+#include "storage/view_names.h"
 
 #include <stdatomic.h>
 
@@ -23,6 +24,7 @@ struct restore_sink {
     /* Receives the final result for one secret. If `has_failed` is set, the secret could not be
      * read from the source, and row->outcome is meaningless. */
     void (*report)(struct restore_sink *sink, const struct restore_row *row, bool has_failed);
+    const char *group; /* the failover group of the secrets that `send` gets, or NULL */
     struct restore_page response;
     bool is_dry_run;
     const atomic_bool *is_cancelled;
@@ -32,5 +34,9 @@ struct restore_sink {
 MUSTCHECK enum errc restore_run(const struct past_source *source,
                                 const struct secret_choice *choice, bool only_deleted,
                                 struct restore_sink *sink, struct err *err);
+/* Restores the listed secrets, and reports them in the same order. */
+MUSTCHECK enum errc restore_run_list(const struct past_source *source,
+                                     const struct name_place *places, size_t n,
+                                     struct restore_sink *sink, struct err *err);
 
 #endif

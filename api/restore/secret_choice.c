@@ -1,5 +1,6 @@
 #include "api/restore/secret_choice.h"
 
+#include "base/text.h"
 #include "model/policy_pattern.h"
 #include "model/secret_id.h"
 
@@ -22,7 +23,8 @@ enum errc secret_choice_check(const struct secret_choice *choice, struct err *er
         if (secret_id_parse(choice->words[i], &id, err) != OK) {
             return err->code;
         }
-        if (strcmp(id.region, choice->region) != 0) {
+        if (strcmp(id.region, choice->region) != 0 &&
+            !texts_are_equal(id.region, choice->other_region)) {
             return err_set(err, ERR_INVALID_PARAMETER,
                            "%s belongs to region %s, but this node is in region %s",
                            choice->words[i], id.region, choice->region);

@@ -11,8 +11,9 @@
 /* All borrowed. */
 struct secret_choice {
     const char *region;
-    const char *account; /* NULL selects all accounts */
-    const char *tag;     /* KEY or KEY=VALUE; NULL ignores tags */
+    const char *other_region; /* ARNs may name this region too; may be NULL */
+    const char *account;      /* NULL selects all accounts */
+    const char *tag;          /* KEY or KEY=VALUE; NULL ignores tags */
     /* Secret names, patterns with '*', or ARNs. If any are given, a secret must match one. */
     char *const *words;
     size_t n_words;

@@ -102,8 +102,10 @@ static struct target_options target_of(const struct backup_source *source) {
 
 enum errc backup_source_open(struct backup_source *source, struct err *err) {
     const struct config *config = source->config;
+
+    source->region = source->region != NULL ? source->region : config->region;
     struct repository_options repository = {.target = target_of(source),
-                                            .region = config->region,
+                                            .region = source->region,
                                             .world = world_system(),
                                             .need_root = need_root,
                                             .need_root_arg = source};
@@ -111,7 +113,7 @@ enum errc backup_source_open(struct backup_source *source, struct err *err) {
     enum errc code;
 
     proxy_fall_back_to_settings(config->outbound_proxy, config->outbound_no_proxy);
-    repository.keyring = source->keyring = keyring_new_sealed(config->region, world_system());
+    repository.keyring = source->keyring = keyring_new_sealed(source->region, world_system());
     source->roots = locked_new(sizeof(*source->roots));
     if (source->keyring == NULL || source->roots == NULL) {
         return err_default(err, ERR_NO_MEMORY);
@@ -221,8 +223,8 @@ static void advise_target(const struct backup_source *source, struct err *err) {
                       "%s. The target is a region's own folder: use its parent folder instead",
                       why.message);
     } else if (regions[0] != '\0') {
-        (void)err_set(err, why.code, "%s. The target has backups of %s: check [node] region",
-                      why.message, regions);
+        (void)err_set(err, why.code, "%s. The target has backups of %s: check %s", why.message,
+                      regions, source->region == source->config->region ? "[node] region" : "--of");
     }
     target_close(target);
 }
@@ -230,12 +232,15 @@ static void advise_target(const struct backup_source *source, struct err *err) {
 enum errc backup_source_close(struct backup_source *source, enum errc code, struct err *err) {
     if (code == ERR_CRYPTO && source->lacks_root) {
         const struct err why = *err;
-        code = err_set(err, code, "%s. %s", why.message,
-                       source->recovery_key == NULL
-                           ? "Provide that root key in [keys] root_key, or use --recovery-key "
-                             "FILE. For a former key's file, use --root-key FILE"
-                           : "This recovery key does not decrypt that root key. Leave out "
-                             "--recovery-key, and provide the key in [keys] root_key");
+        code = err_set(
+            err, code, "%s. %s", why.message,
+            source->recovery_key == NULL && source->region != source->config->region
+                ? "Name that region's root key with --root-key FILE, or use --recovery-key FILE"
+            : source->recovery_key == NULL
+                ? "Provide that root key in [keys] root_key, or use --recovery-key "
+                  "FILE. For a former key's file, use --root-key FILE"
+                : "This recovery key does not decrypt that root key. Leave out "
+                  "--recovery-key, and provide the key in [keys] root_key");
     } else if (code == ERR_RESOURCE_NOT_FOUND && is_empty(source)) {
         advise_target(source, err);
     }
@@ -290,7 +295,7 @@ enum errc backup_source_rebuild(struct backup_source *source, struct rebuild_opt
     enum errc code;
 
     options.repository = source->repository;
-    options.region = source->config->region;
+    options.region = source->region;
     options.progress = &progress;
     ticker_start(&ticker, "progress", PROGRESS_MS, show_progress, &progress);
     code = state_rebuild_around(&options, ret, ret_detour, err);
@@ -313,7 +318,7 @@ static enum errc no_root(struct backup_source *source, const uint8_t id[KEYRING_
 
 enum errc backup_source_roots(struct backup_source *source, struct engine *engine,
                               struct root_keys *ret, uint64_t *ret_lost, struct err *err) {
-    const struct root_key_manager_options look = {.region = source->config->region,
+    const struct root_key_manager_options look = {.region = source->region,
                                                   .keyring = source->keyring,
                                                   .engine = engine,
                                                   .world = world_system()};

@@ -21,13 +21,15 @@
 /* The initializer of a struct backup_source for a command with BACKUP_SOURCE_OPTIONS. */
 #define BACKUP_SOURCE_OF(cli)                                                                      \
     {                                                                                              \
-        .config = (cli)->server.config, .from = arg_text(cli, "from"),                             \
-        .recovery_key = arg_text(cli, "recovery-key"), .former_key = arg_text(cli, "root-key")     \
+        .config = (cli)->server.config, .region = arg_text(cli, "of"),                             \
+        .from = arg_text(cli, "from"), .recovery_key = arg_text(cli, "recovery-key"),              \
+        .former_key = arg_text(cli, "root-key")                                                    \
     }
 
 struct backup_source {
-    /* The caller sets the next four members and zeroes the rest. The pointers are borrowed. */
+    /* The caller sets the next five members and zeroes the rest. The pointers are borrowed. */
     const struct config *config;
+    const char *region;       /* whose backups are read, or NULL for the node's own region */
     const char *from;         /* the target, or NULL for [backup] target */
     const char *recovery_key; /* a private key's file, or NULL to use [keys] root_key */
     const char *former_key;   /* a further root key's file, or NULL */

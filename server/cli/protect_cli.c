@@ -6,6 +6,7 @@
 #include "crypto/digest.h"
 #include "server/cli/default_account.h"
 #include "server/cli/protection.h"
+#include "server/cli/typed.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -173,15 +174,6 @@ static enum errc refuse_gains(const struct cli *cli, const struct protection *se
                             "protect%s --grant-access %s", (const char *)options.data, consent);
 }
 
-static bool is_confirmed(bool has_gains) {
-    char answer[16];
-
-    (void)fflush(stdout);
-    print(stderr, "%s [y/N] ",
-          has_gains ? "Give them that access, and run these commands?" : "Run these commands?");
-    return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
-}
-
 /* --yes is older than the list of gains, so it does not accept them. */
 static enum errc get_consent(const struct cli *cli, const struct protection *self,
                              const char *consent, struct err *err) {
@@ -189,8 +181,10 @@ static enum errc get_consent(const struct cli *cli, const struct protection *sel
                            !texts_are_equal(arg_text(cli, "grant-access"), consent);
 
     if (json_array_size(self->plan) > 0 && asks(cli)) {
-        return is_confirmed(has_gains) ? OK
-                                       : err_set(err, ERR_INVALID_REQUEST, "nothing was changed");
+        return typed_yes(has_gains ? "Give them that access, and run these commands?"
+                                   : "Run these commands?")
+                   ? OK
+                   : err_set(err, ERR_INVALID_REQUEST, "nothing was changed");
     }
     return has_gains ? refuse_gains(cli, self, consent, err) : OK;
 }

@@ -8,19 +8,18 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-static enum errc send_secrets(struct restore_sink *base, const char *account,
-                              const struct buf *secrets, bool is_dry_run, struct err *err) {
-    const struct secrets_sink *sink = (struct secrets_sink *)base;
-    struct cli *cli = sink->cli;
-    const bool overwrites = arg_on(cli, "replace") || arg_on(cli, "into-namesakes");
-    AUTO(json_text_release) json_t *request = MEMBERS("account", account);
+enum errc secrets_send(const struct secrets_request *how, struct restore_sink *sink,
+                       const char *account, const struct buf *secrets, bool is_dry_run,
+                       struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("account", account, "group", sink->group);
     AUTO(json_text_release) json_t *response = NULL;
     struct buf text;
     enum errc code;
 
-    member_set(request, "how",
-               json_sprintf("%s %s", is_dry_run ? "dry-run" : "", overwrites ? "namesakes" : ""));
-    if (arg_on(cli, "force")) {
+    member_set(
+        request, "how",
+        json_sprintf("%s %s", is_dry_run ? "dry-run" : "", how->overwrites ? "namesakes" : ""));
+    if (how->forces_links) {
         member_set(request, "force", json_true());
     }
     /* `text` and the request hold plaintext. struct buf and jansson both wipe memory on release. */
@@ -30,12 +29,24 @@ static enum errc send_secrets(struct restore_sink *base, const char *account,
         code = err_default(err, ERR_NO_MEMORY);
     } else {
         member_set(request, "document", json_stringn((const char *)text.data, text.len));
-        code = server_retry(&cli->server,
-                            sink->source != NULL ? "ImportSecrets" : "RestoreBackupSecrets",
+        code = server_retry(how->server, how->is_import ? "ImportSecrets" : "RestoreBackupSecrets",
                             request, &response, err);
     }
     buf_fini(&text);
-    return code == OK ? members_read(response, &restore_page_json, &base->response, err) : code;
+    return code == OK ? members_read(response, &restore_page_json, &sink->response, err) : code;
+}
+
+static enum errc send_secrets(struct restore_sink *base, const char *account,
+                              const struct buf *secrets, bool is_dry_run, struct err *err) {
+    const struct secrets_sink *sink = (struct secrets_sink *)base;
+    struct cli *cli = sink->cli;
+    const struct secrets_request how = {.server = &cli->server,
+                                        .is_import = sink->source != NULL,
+                                        .overwrites =
+                                            arg_on(cli, "replace") || arg_on(cli, "into-namesakes"),
+                                        .forces_links = arg_on(cli, "force")};
+
+    return secrets_send(&how, base, account, secrets, is_dry_run, err);
 }
 
 static const char *result_of(const struct secrets_sink *sink, unsigned outcome) {

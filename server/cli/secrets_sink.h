@@ -12,6 +12,18 @@
 /* Extends enum restore_outcome with an outcome for a secret that the import could not read. */
 enum { SECRETS_FAILED = RESTORE_REFUSED + 1 };
 
+struct secrets_request {
+    struct server *server;
+    bool is_import;
+    bool overwrites; /* another secret of the same name may be changed */
+    bool forces_links;
+};
+
+/* Does the work of restore_sink.send, for a sink that prints the results in another way. */
+MUSTCHECK enum errc secrets_send(const struct secrets_request *how, struct restore_sink *sink,
+                                 const char *account, const struct buf *secrets, bool is_dry_run,
+                                 struct err *err);
+
 struct secrets_sink {
     struct restore_sink base;
     struct cli *cli;

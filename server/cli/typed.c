@@ -212,3 +212,11 @@ enum errc typed_passphrase(const char *place, struct typed *ret, struct err *err
     (void)close(fd);
     return code;
 }
+
+bool typed_yes(const char *question) {
+    char answer[16];
+
+    (void)fflush(stdout);
+    print(stderr, "%s [y/N] ", question);
+    return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
+}

@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/wipe.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Allocate this with locked_new. `text` ends with a NUL. */
@@ -22,5 +23,7 @@ MUSTCHECK enum errc typed_line(const char *prompt, size_t max, struct secret *re
 /* Reads a passphrase from the file whose path is `place`, or from standard input if `place` is "-".
  * On a terminal, the passphrase must be typed twice. */
 MUSTCHECK enum errc typed_passphrase(const char *place, struct typed *ret, struct err *err);
+/* Asks on the terminal, and returns true if the answer begins with "y". */
+bool typed_yes(const char *question);
 
 #endif

@@ -5,7 +5,9 @@
  * a record, and only as far as the home knows it, so a later deactivation wins.
  *
  * A deletion leaves a record too. If a forced move of the home loses the deletion, the key returns
- * as an inactive key. Only a restore of the region that has deleted the key undoes the deletion. */
+ * as an inactive key. Two things undo a deletion: a restore of the region that has deleted the key,
+ * and `backup undo`. A key that the undo brings back has a stamp of its own, because it may reach a
+ * region before the changed record does. */
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
 #include "state/commands/directory_inner.h"
@@ -91,9 +93,13 @@ static void finish(struct records *records) {
     redoubt__deactivations__free_unpacked(records->all, NULL);
 }
 
+static bool is_restored(const Redoubt__Deactivation *record, const Redoubt__AccessKey *key) {
+    return record != NULL && record->is_deleted && key->restored > record->deletion;
+}
+
 static bool is_in_force(const Redoubt__Deactivation *record, const Redoubt__AccessKey *key) {
-    return record != NULL &&
-           (record->is_deleted || record->stamp > higher(record->lifted, key->lifted));
+    return record != NULL && ((record->is_deleted && !is_restored(record, key)) ||
+                              record->stamp > higher(record->lifted, key->lifted));
 }
 
 static void set_deletion(Redoubt__Deactivation *record, uint64_t stamp, bool is_deleted,
@@ -128,6 +134,9 @@ static void put_key(struct records *records, Redoubt__AccessKey *key) {
 }
 
 static void put_changed_key(struct records *records, Redoubt__AccessKey key, int64_t now_ms) {
+    if (key.has_restored && is_restored(find_record(records, key.id), &key)) {
+        set_deletion(edit_record(records, key.id), key.restored, false, NULL);
+    }
     if (!key.active) {
         note_deactivation(records, &key, now_ms);
     } else if (is_in_force(find_record(records, key.id), &key)) {

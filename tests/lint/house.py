@@ -54,7 +54,7 @@ LAYERS = {
 # These subfolders only group files, and belong to the layer of their parent.
 SAME_LAYER = {folder: folder.rpartition("/")[0] for folder in ("storage/groups", "state/commands/groups", "state/commands/identities", "replication/groups",
                "replication/identities",
-                                                               "api/pipeline", "api/routing", "api/serving", "api/admin/groups", "server/dev/test")}
+                                                               "api/pipeline", "api/routing", "api/serving", "api/admin/groups", "api/restore/undo", "server/dev/test")}
 VENDORS = {  # pattern of the header: folders
     r"openssl/": ["crypto"],
     r"sodium\.h": ["crypto"],
