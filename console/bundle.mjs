@@ -14,10 +14,13 @@ const iconsWithoutKeys = {
   })),
 };
 
+/** A call of h() takes the children as arguments, which is shorter than the automatic runtime's property "children". */
+const classicJsx = { tsconfigRaw: {}, jsx: "transform", jsxFactory: "h", jsxFragment: "Fragment", inject: ["./src/jsx.ts"] };
+
 async function bundle(entry) {
   const made = await build({
     absWorkingDir: here, entryPoints: [entry], bundle: true, minify: true, write: false, target: "es2022", format: "esm",
-    jsx: "automatic", jsxImportSource: "preact", legalComments: "none", logLevel: "warning", charset: "utf8", plugins: [iconsWithoutKeys],
+    ...classicJsx, legalComments: "none", logLevel: "warning", charset: "utf8", plugins: [iconsWithoutKeys],
   });
   return made.outputFiles[0].contents;
 }

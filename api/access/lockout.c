@@ -6,7 +6,8 @@
 #include "model/policy_holds.h"
 #include "model/policy_pattern.h"
 #include "model/policy_reach.h"
-#include "model/secret_id.h"
+#include "storage/kms.h"
+#include "storage/related_keys.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +22,9 @@ struct check {
     struct lockout_checker *checker;
     const struct view *view;
     const char *account;
-    const Redoubt__Secret *secret;
+    const Redoubt__Secret *secret; /* NULL for a KMS key */
+    Redoubt__Tag *const *tags;
+    size_t n_tags;
     char arn[ARN_MAX];
     /* A clause that starts with ", because" and explains why the Deny being checked applies to
      * every caller on this server but perhaps not in AWS. Empty if there is no such difference. */
@@ -169,8 +172,8 @@ static bool holds_for_tag(const struct check *check, const struct policy_conditi
                           const char *name) {
     bool is_there = false;
 
-    for (size_t i = 0; i < check->secret->n_tags; i++) {
-        const Redoubt__Tag *tag = check->secret->tags[i];
+    for (size_t i = 0; i < check->n_tags; i++) {
+        const Redoubt__Tag *tag = check->tags[i];
         if (tag->key != NULL && strcasecmp(tag->key, name) == 0) {
             is_there = true;
             if (holds_with(check, condition, tag->value != NULL ? tag->value : "")) {
@@ -184,6 +187,9 @@ static bool holds_for_tag(const struct check *check, const struct policy_conditi
 /* Returns the value that the condition key `key` has in every request for the secret, or NULL if
  * the value varies between requests. */
 static const char *fixed_value(const struct check *check, const char *key) {
+    if (check->secret == NULL) {
+        return strcasecmp(key, "aws:ResourceAccount") == 0 ? check->account : NULL;
+    }
     const Redoubt__Origin *origin = check->secret->replica_of;
     const char *const primary = origin != NULL ? origin->region : check->checker->region;
     const char *const values[][2] = {
@@ -289,16 +295,26 @@ static void check_statement(struct check *check, const struct policy_statement *
     }
 }
 
-static enum errc compile(struct lockout_checker *checker, const char *text) {
-    if (checker->text != NULL && strcmp(checker->text, text) == 0) {
+static enum errc compile(struct lockout_checker *checker, enum policy_use use, const char *text) {
+    if (checker->text != NULL && checker->use == use && strcmp(checker->text, text) == 0) {
         return OK;
     }
     free(checker->text);
     policy_free(checker->policy);
     checker->policy = NULL;
-    checker->fault = policy_parse(POLICY_OF_SECRET, text, strlen(text), &checker->policy);
+    checker->use = use;
+    checker->fault = policy_parse(use, text, strlen(text), &checker->policy);
     checker->text = checker->fault != POLICY_NO_MEMORY ? strdup(text) : NULL;
     return checker->text != NULL ? OK : ERR_NO_MEMORY;
+}
+
+/* `why` quotes untrusted policy text, and is printed on terminals. */
+static void make_printable(char *why) {
+    for (char *at = why; *at != '\0'; at++) {
+        if (*at < ' ' || *at > '~') {
+            *at = '?';
+        }
+    }
 }
 
 /* A cheap test that avoids compiling most policies. A policy can lock callers out only if it
@@ -317,7 +333,7 @@ enum errc lockout_check(struct lockout_checker *checker, const struct view *view
     if (is_harmless(secret)) {
         return OK;
     }
-    const enum errc code = compile(checker, secret->policy);
+    const enum errc code = compile(checker, POLICY_OF_SECRET, secret->policy);
     if (code != OK) {
         return code;
     }
@@ -329,18 +345,99 @@ enum errc lockout_check(struct lockout_checker *checker, const struct view *view
                        policy_fault_sentence(checker->fault));
         return OK;
     }
-    struct check check = {.checker = checker, .view = view, .account = account, .secret = secret};
+    struct check check = {.checker = checker,
+                          .view = view,
+                          .account = account,
+                          .secret = secret,
+                          .tags = secret->tags,
+                          .n_tags = secret->n_tags};
     secret_arn(check.arn, sizeof(check.arn), checker->region, account, secret->name,
                secret->suffix);
     for (size_t i = 0; ret->kind != LOCKOUT_READS && i < checker->policy->n_statements; i++) {
         check_statement(&check, &checker->policy->statements[i], ret);
     }
-    for (char *at = ret->why; *at != '\0'; at++) {
-        if (*at < ' ' || *at > '~') {
-            *at = '?'; /* `why` quotes untrusted policy text and is printed on terminals */
+    make_printable(ret->why);
+    return checker->principals.code;
+}
+
+/* --- KMS keys --- */
+
+static bool denies_action(struct check *check, const char *action) {
+    const struct policy *policy = check->checker->policy;
+
+    for (size_t i = 0; i < policy->n_statements; i++) {
+        if (policy_statement_is_about(&policy->statements[i], action) &&
+            denies_everybody(check, &policy->statements[i])) {
+            return true;
         }
     }
-    return checker->principals.code;
+    check->cause[0] = '\0';
+    return false;
+}
+
+/* Conditions and resources are ignored, so the answer errs towards true. */
+static bool allows_action(struct check *check, const char *action) {
+    const struct policy *policy = check->checker->policy;
+
+    for (size_t i = 0; i < policy->n_statements; i++) {
+        const struct policy_statement *statement = &policy->statements[i];
+
+        if (statement->effect != POLICY_ALLOW || !policy_statement_is_about(statement, action)) {
+            continue;
+        }
+        for (size_t k = 0; k < statement->n_principals; k++) {
+            if (statement->not_principal || principal_can_call(check, &statement->principals[k])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A key that nobody may use yet is no lockout, as long as somebody can change its policy. */
+static void check_key_policy(struct check *check, bool has_grants, struct lockout *ret) {
+    const bool is_stuck =
+        denies_action(check, "kms:PutKeyPolicy") || !allows_action(check, "kms:PutKeyPolicy");
+    char cause[CAUSE];
+
+    memcpy(cause, check->cause, sizeof(cause));
+    if (denies_action(check, "kms:Decrypt") ||
+        (is_stuck && !has_grants && !allows_action(check, "kms:Decrypt"))) {
+        ret->kind = LOCKOUT_READS;
+        (void)snprintf(ret->why, sizeof(ret->why), "Its key policy lets nobody decrypt%s%s.",
+                       is_stuck ? " or change the policy" : "", check->cause);
+    } else if (is_stuck) {
+        ret->kind = LOCKOUT_OTHER;
+        (void)snprintf(ret->why, sizeof(ret->why),
+                       "Its key policy lets nobody change the policy%s.", cause);
+    }
+    make_printable(ret->why);
+}
+
+enum errc lockout_check_key(struct lockout_checker *checker, const struct view *view,
+                            const char *account, const Redoubt__Key *key, size_t part,
+                            char ret_arn[ARN_MAX], struct lockout *ret) {
+    const Redoubt__Key *own = key_part_at(key, part);
+    const char *region = own->region != NULL ? own->region : checker->region;
+    struct check check = {.checker = checker,
+                          .view = view,
+                          .account = account,
+                          .tags = own->tags,
+                          .n_tags = own->n_tags};
+
+    *ret = (struct lockout){.kind = LOCKOUT_NONE};
+    if (own->policy == NULL || kms_is_scheduled(own)) {
+        return OK;
+    }
+    const enum errc code = compile(checker, POLICY_OF_KEY, own->policy);
+
+    (void)snprintf(check.arn, sizeof(check.arn), "arn:%s:kms:%s:%s:key/%s",
+                   partition_of_region(region), region, account, key->id);
+    memcpy(ret_arn, check.arn, sizeof(check.arn));
+    if (code == OK && checker->fault == POLICY_SOUND) {
+        check_key_policy(&check, key->grants > 0, ret);
+    }
+    return code == OK ? checker->principals.code : code;
 }
 
 void lockout_checker_fini(struct lockout_checker *checker) {

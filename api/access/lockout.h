@@ -1,4 +1,4 @@
-/* Finds resource policies that lock everybody out of a secret in this region.
+/* Finds resource policies that lock everybody out of a secret or a KMS key in this region.
  *
  * A policy written for AWS can mean something else on this server. For example, a Deny that exempts
  * one VPC endpoint applies to everybody, because no request has the key aws:SourceVpce. So does a
@@ -12,13 +12,14 @@
 
 #include "api/access/principal_index.h"
 #include "model/policy.h"
+#include "model/secret_id.h"
 
 enum { LOCKOUT_WHY = 256 };
 
 enum lockout_kind {
     LOCKOUT_NONE,
-    LOCKOUT_OTHER, /* everybody is denied an action other than GetSecretValue */
-    LOCKOUT_READS, /* nobody may read the value */
+    LOCKOUT_OTHER, /* everybody is denied an action other than reading */
+    LOCKOUT_READS, /* nobody may read the value, or decrypt with the key */
 };
 
 struct lockout {
@@ -33,6 +34,7 @@ struct lockout_checker {
     /* The most recently compiled policy, cached because consecutive secrets often have the same
      * policy. `text` and `policy` are owned. */
     char *text;
+    enum policy_use use;
     struct policy *policy;
     enum policy_fault fault;
 };
@@ -44,5 +46,10 @@ void lockout_checker_fini(struct lockout_checker *checker);
 MUSTCHECK enum errc lockout_check(struct lockout_checker *checker, const struct view *view,
                                   const char *account, const Redoubt__Secret *secret,
                                   struct lockout *ret);
+/* Checks one related key of `key` (storage/related_keys.h), and writes its ARN. Not even the root
+ * has a right that the key's policy does not give, so a missing Allow locks everybody out too. */
+MUSTCHECK enum errc lockout_check_key(struct lockout_checker *checker, const struct view *view,
+                                      const char *account, const Redoubt__Key *key, size_t part,
+                                      char ret_arn[ARN_MAX], struct lockout *ret);
 
 #endif

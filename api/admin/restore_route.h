@@ -1,6 +1,6 @@
-/* Passes the requests of a restore on to the primary of a failover group, so that the backups of
- * any member can serve. The request's `group` names the group, and is empty for the secrets and
- * keys that only this region has. */
+/* Passes the requests of a restore or a repair on to the primary of a failover group, so that the
+ * backups of any member can serve. The request's `group` names the group, and is empty for the
+ * secrets and keys that only this region has. */
 #ifndef API_ADMIN_RESTORE_ROUTE_H
 #define API_ADMIN_RESTORE_ROUTE_H
 

@@ -174,6 +174,7 @@ const struct peer_path peer_paths[] = {
      .op = &op_admin_list_restorable_identities},
     {"POST", "/v1/backup/items", PEER_TRUSTED, .op = &op_admin_restore_items},
     {"POST", "/v1/backup/items/list", PEER_TRUSTED, .op = &op_admin_list_restorable_items},
+    {"POST", "/v1/key-policies/remove", PEER_TRUSTED, .op = &op_admin_remove_key_policy},
     {"POST", ACCESS_DAYS_PATH, PEER_TRUSTED, .op = &op_admin_store_access_days},
     {"POST", GROUP_PROBE_PATH, PEER_TRUSTED | WITNESS_BOTH_WAYS, .handle = probe_handle},
     {"POST", CURRENCY_PATH, PEER_NODES, .handle = currency_handle},

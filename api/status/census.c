@@ -13,6 +13,7 @@
 #include "state/commands/rotation.h"
 #include "storage/former_keys.h"
 #include "storage/groups/group_role.h"
+#include "storage/related_keys.h"
 #include "storage/rotation.h"
 
 #include <pthread.h>
@@ -359,6 +360,15 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
 static bool count_key(void *arg, const char *account, const Redoubt__Key *key) {
     struct round *round = arg;
 
+    for (size_t i = 0; round->code == OK && i < key_count_parts(key); i++) {
+        struct lockout lockout;
+        char arn[ARN_MAX];
+
+        round->code =
+            lockout_check_key(&round->lockouts, round->view, account, key, i, arn, &lockout);
+        round->result.keys_locked += lockout.kind == LOCKOUT_READS;
+        round->result.keys_partly_locked += lockout.kind == LOCKOUT_OTHER;
+    }
     round->result.keys_at_risk += key_is_at_risk(round->groups, account, key);
     (void)snprintf(round->last.account, sizeof(round->last.account), "%s", account);
     (void)snprintf(round->last.name, sizeof(round->last.name), "%s", key->id);
@@ -424,6 +434,7 @@ static void publish(struct census *census, const struct census_result *result) {
     metric_set(METRIC_ROTATIONS_FAILING, (int64_t)result->rotations_failing);
     metric_set(METRIC_COPIES_FAILED, (int64_t)result->copies_failed);
     metric_set(METRIC_SECRETS_LOCKED, (int64_t)result->locked);
+    metric_set(METRIC_KEYS_LOCKED, (int64_t)result->keys_locked);
     metric_set(METRIC_SECRETS_UNREPLICATED, (int64_t)result->unreplicated);
     metric_set(METRIC_SECRETS_AT_RISK, (int64_t)result->secrets_at_risk);
     metric_set(METRIC_KEYS_AT_RISK, (int64_t)result->keys_at_risk);
@@ -440,7 +451,7 @@ static void forget(struct census *census) {
         METRIC_PROMOTED_ELSEWHERE,  METRIC_ROTATIONS_FAILING, METRIC_COPIES_FAILED,
         METRIC_DUPLICATE_PRIMARIES, METRIC_SHIP_PAUSED,       METRIC_SHIP_UNCONFIRMED,
         METRIC_SHIP_WITHOUT_PEER,   METRIC_SECRETS_LOCKED,    METRIC_SECRETS_UNREPLICATED,
-        METRIC_SECRETS_AT_RISK,     METRIC_KEYS_AT_RISK};
+        METRIC_SECRETS_AT_RISK,     METRIC_KEYS_AT_RISK,      METRIC_KEYS_LOCKED};
 
     lock(census);
     census->result.counted_ms = 0;

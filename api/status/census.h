@@ -49,7 +49,8 @@ struct census_result {
     /* The numbers of secrets whose resource policy denies reads to everybody (`locked`), or denies
      * only other actions to everybody (`partly_locked`). See lockout.h. */
     uint64_t locked, partly_locked;
-    char locked_names[CENSUS_NAMES]; /* the first few names, comma-separated */
+    uint64_t keys_locked, keys_partly_locked; /* these count KMS keys in the same way */
+    char locked_names[CENSUS_NAMES];          /* the first few names, comma-separated */
     struct census_peer peers[LIMIT_PEERS];
     size_t n_peers;
     bool has_promoted; /* a secret was promoted in this region, so the peers were asked */

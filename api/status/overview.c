@@ -117,6 +117,8 @@ static const struct json_member checks_members[] = {
     {"at_risk", MEMBER_STRUCT, AT(risks), HAS(risks.is_there), .of = &region_risks_json},
     {"secrets_locked", MEMBER_POSITIVE, AT(locked)},
     {"secrets_partly_locked", MEMBER_POSITIVE, AT(partly_locked)},
+    {"keys_locked", MEMBER_POSITIVE, AT(keys_locked)},
+    {"keys_partly_locked", MEMBER_POSITIVE, AT(keys_partly_locked)},
     {"secrets_with_differing_keys", MEMBER_POSITIVE, AT(keys_differ)},
     {"secrets_outside_their_group", MEMBER_POSITIVE, AT(ungrouped)},
     {"rotations_misdated", MEMBER_POSITIVE, AT(misdated)},

@@ -113,6 +113,7 @@ struct overview_checks {
     char unguarded_group[LIMIT_GROUP_NAME + 1];
     struct failover_callers affected;
     struct region_risks risks;
+    uint64_t keys_locked, keys_partly_locked;
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;
     bool compares;           /* [peer] compare_interval is not 0 */

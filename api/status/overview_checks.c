@@ -251,6 +251,8 @@ static void add_census(const struct census_result *result, struct overview_check
     checks->risks = risks_of(result);
     checks->locked = result->locked;
     checks->partly_locked = result->partly_locked;
+    checks->keys_locked = result->keys_locked;
+    checks->keys_partly_locked = result->keys_partly_locked;
     checks->keys_differ = result->keys_differ;
     checks->ungrouped = result->ungrouped;
     checks->misdated = result->misdated;

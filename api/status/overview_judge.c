@@ -524,9 +524,28 @@ static void advise_rotations(struct judge *judge) {
 
 static void advise_lockouts(struct judge *judge) {
     LOOK(judge, IN(judge->region->region), "To see the reasons", "resource-policy lockouts");
-    ADVISE(judge, DECIDE,
-           "Only you can tell who should have access. Change each policy, or remove it with "
-           "`redoubt resource-policy remove`.");
+    ADVISE(
+        judge, DECIDE,
+        "Only you can tell who should have access. Change each policy, take its change back with "
+        "`redoubt backup undo`, or remove it with `redoubt resource-policy remove`.");
+}
+
+static void judge_key_policies(struct judge *judge) {
+    const struct overview_checks *checks = &judge->region->checks;
+    char many[COUNT_TEXT];
+
+    if (checks->keys_locked > 0) {
+        REPORT(judge, PROBLEM_KEYS_LOCKED,
+               "Key policies prevent everybody from decrypting with %s, and from reading the "
+               "secrets that depend on that.",
+               count_text(many, checks->keys_locked, "KMS key", "KMS keys"));
+        advise_lockouts(judge);
+    }
+    if (checks->keys_partly_locked > 0) {
+        REPORT(judge, PROBLEM_KEYS_PARTLY_LOCKED, "%s a policy that nobody may change.",
+               count_text(many, checks->keys_partly_locked, "KMS key has", "KMS keys have"));
+        advise_lockouts(judge);
+    }
 }
 
 static void judge_secrets(struct judge *judge) {
@@ -678,6 +697,7 @@ static void judge_region(struct judge *judge) {
     judge_failover_groups(judge);
     judge_identities(judge);
     judge_secrets(judge);
+    judge_key_policies(judge);
     judge_leftovers(judge);
 }
 

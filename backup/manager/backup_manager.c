@@ -131,6 +131,7 @@ void backup_manager_stop(struct backup_manager *manager) {
         atomic_store(&manager->is_interrupted, true);
         ticker_stop(&manager->log_ticker);
         ticker_stop(&manager->backups_ticker);
+        ticker_stop(&manager->changes_ticker);
         manager_unlock(manager);
     }
 }
@@ -155,6 +156,7 @@ void backup_manager_join(struct backup_manager *manager) {
         backup_manager_stop(manager);
         ticker_join(&manager->log_ticker);
         ticker_join(&manager->backups_ticker);
+        ticker_join(&manager->changes_ticker);
         release_target(manager);
     }
 }
@@ -164,6 +166,7 @@ void backup_manager_free(struct backup_manager *manager) {
         return;
     }
     release_target(manager);
+    secret_fini(&manager->changes.output);
     CHECK(pthread_mutex_destroy(&manager->lock) == 0);
     free(manager);
 }

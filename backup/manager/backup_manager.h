@@ -79,6 +79,17 @@ MUSTCHECK enum errc backup_manager_create(struct backup_manager *manager, const 
 MUSTCHECK bool backup_manager_job(struct backup_manager *manager, uint64_t id,
                                   struct backup_job *ret);
 
+/* The hidden subcommand that compares a point in time with the running region. It prints at most
+ * CHANGES_OUTPUT_MAX bytes: a JSON object, or else the message of an error. */
+#define CHANGES_CHILD  "changes-child"
+#define CHANGES_FOLDER "changes"
+enum { CHANGES_OUTPUT_MAX = 1024 * 1024 };
+
+/* Starts that comparison unless it is running, and does not wait. If it has finished, the function
+ * appends its JSON to `out` and forgets it. Returns ERR_BUSY while another time is compared. */
+MUSTCHECK enum errc backup_manager_changes(struct backup_manager *manager, int64_t at_ms,
+                                           struct buf *out, struct err *err);
+
 struct backup_status {
     char target[LIMIT_BACKUP_TARGET]; /* "" if the region has no target */
     bool leads;                       /* if this node is not the leader, the rest may be stale */

@@ -68,9 +68,18 @@ struct manager_job {
     uint64_t began_ms; /* monotonic */
 };
 
+/* The comparison of a point in time with the present (backup_manager_changes). */
+struct manager_changes {
+    enum { CHANGES_IDLE, CHANGES_RUNNING, CHANGES_DONE } state;
+    int64_t at_ms;
+    uint64_t done_ms; /* monotonic */
+    struct secret output;
+    struct err err;
+};
+
 struct backup_manager {
     struct backup_manager_options options;
-    struct ticker log_ticker, backups_ticker;
+    struct ticker log_ticker, backups_ticker, changes_ticker;
     struct manager_log log;
     struct manager_backups backups;
     bool is_shown;              /* the metrics collector is registered */
@@ -89,6 +98,7 @@ struct backup_manager {
     bool has_bad_keys;        /* tells the log thread to write the sealed root keys again */
     struct backup_status status;
     struct manager_job jobs[LIMIT_BACKUP_JOBS];
+    struct manager_changes changes;
     uint64_t last_job; /* the number of the newest job */
 };
 

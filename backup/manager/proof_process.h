@@ -1,8 +1,5 @@
 /* Runs backup_verify in a child process, so that a failure of the scratch store cannot end the
- * server, and so that the memory goes back to the system afterwards.
- *
- * The child is this same program. It gets its keys on standard input and writes its result to
- * standard output. Both are pipes, so no key reaches a command line, the environment or a file. */
+ * server, and so that the memory goes back to the system afterwards. */
 #ifndef BACKUP_MANAGER_PROOF_PROCESS_H
 #define BACKUP_MANAGER_PROOF_PROCESS_H
 

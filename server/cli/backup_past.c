@@ -58,7 +58,7 @@ enum errc backup_past_open(struct backup_past *past, struct err *err) {
         code = backup_source_rebuild(&past->source, rebuild, &restored->rebuilt, &restored->detour,
                                      err);
     }
-    if (code == OK) {
+    if (code == OK && past->source.request == NULL) {
         code = backup_source_hold_roots(&past->source, restored->rebuilt.engine, err);
     }
     if (code == OK) {

@@ -13,8 +13,11 @@
 #include "server/config/replacement_files.h"
 #include "server/config/stored_settings.h"
 #include "server/node/local_node.h"
+#include "state/commands/state.h"
 #include "state/settle.h"
 #include "storage/checkpoint/checkpoint.h"
+#include "storage/directory.h"
+#include "storage/groups/groups.h"
 #include "storage/open.h"
 
 #include <errno.h>
@@ -31,6 +34,8 @@ struct restore {
     struct root_source root; /* from [keys] root_key */
     struct restored result;
     struct settled settled;
+    /* The other members or the home have the later changes of these, and send them again. */
+    bool follows_identities, follows_groups;
     bool is_copy;  /* see stored_settings_restore */
     uint64_t lost; /* the number of KMS keys and secrets whose root key is not available */
 };
@@ -148,6 +153,20 @@ static enum errc put_in_place(struct restore *restore, struct err *err) {
     return code == OK ? folder_sync_of(store, err) : code;
 }
 
+static void note_followed(struct restore *restore) {
+    struct view *view = view_new(restore->result.rebuilt.engine);
+    AUTO(directory_release) Redoubt__Directory *head = NULL;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+
+    if (view != NULL && view_directory(view, &head) == OK && head != NULL) {
+        restore->follows_identities =
+            head->is_grouped || strcmp(head->home, restore->node.config->region) != 0;
+    }
+    restore->follows_groups =
+        view != NULL && view_groups(view, &groups) == OK && groups != NULL && groups->n_items > 0;
+    view_free(view);
+}
+
 static enum errc restore_region(struct restore *restore, struct err *err) {
     struct restored *result = &restore->result;
     const struct rebuild_options rebuild = {.path = restore->place, .at_ms = result->at_ms};
@@ -165,6 +184,7 @@ static enum errc restore_region(struct restore *restore, struct err *err) {
     }
     if (code == OK) {
         CRASHPOINT(RESTORE_KEYS_KEPT);
+        note_followed(restore);
         code = restored_review(result, restore->source.repository, err);
     }
     if (code == OK) {
@@ -249,12 +269,38 @@ static void print_moment(const struct restored *restored, const char *region) {
     }
 }
 
-static void print_since(const struct restored *restored) {
+/* A region that follows the others takes the later changes of identities from them. */
+static const char *title_of(const struct restore *restore, enum since_kind kind) {
+    static const char *const followed[SINCE_KINDS] = {
+        [SINCE_DELETED] = "These identities were deleted later. The other regions delete them "
+                          "again, unless all are restored:",
+        [SINCE_DISABLED] = "These access keys were disabled later. The other regions disable them "
+                           "again, unless all are restored:",
+        [SINCE_CHANGED] = "These identities were changed later. The other regions change them "
+                          "again, unless all are restored:",
+    };
+
+    return restore->follows_identities && followed[kind] != NULL ? followed[kind]
+                                                                 : since_kinds[kind].title;
+}
+
+static void print_since(const struct restore *restore) {
+    const struct restored *restored = &restore->result;
     const struct since *since = &restored->since;
 
+    if (restored->at_ms != REBUILD_LATEST &&
+        (restore->follows_identities || restore->follows_groups)) {
+        print(stdout,
+              "\nThis restore undoes no mistake in %s: the other regions send their later changes "
+              "again. To undo a mistake, start the region and run redoubt backup undo. To take all "
+              "regions back, see docs/disasters.md.\n",
+              !restore->follows_groups      ? "the identities"
+              : restore->follows_identities ? "the identities or in a failover group"
+                                            : "a failover group");
+    }
     for (size_t i = 0; i < since->n; i++) {
         if (i == 0 || since->items[i].kind != since->items[i - 1].kind) {
-            print(stdout, "\n%s\n", since_kinds[since->items[i].kind].title);
+            print(stdout, "\n%s\n", title_of(restore, since->items[i].kind));
         }
         print(stdout, "  %s\n", since->items[i].name);
     }
@@ -327,6 +373,8 @@ static const struct json_member restore_members[] = {
     {"join_tokens", MEMBER_COUNT, AT(settled.join_tokens)},
     {"without_root_key", MEMBER_COUNT, AT(lost)},
     {"ignores_settings", MEMBER_FLAG, AT(is_copy)},
+    {"follows_identities", MEMBER_FLAG, AT(follows_identities)},
+    {"follows_groups", MEMBER_FLAG, AT(follows_groups)},
     {"since_cut", MEMBER_FLAG, AT(result.since.is_cut)},
     {"since_error", MEMBER_TEXT, AT(result.since_why)},
 };
@@ -357,7 +405,7 @@ static enum errc run_restore(struct cli *cli, struct err *err) {
         print_as_json(cli, &restore);
     } else if (code == OK) {
         print_moment(&restore.result, cli->server.region);
-        print_since(&restore.result);
+        print_since(&restore);
         print_warnings(&restore);
         print_next_steps(&restore, arg_text(cli, "config"));
     }
@@ -371,7 +419,7 @@ const struct command backup_restore_commands[] = {
      .summary = "Restore a lost region from its backups onto a new node",
      .description =
          "The node must never have run. It becomes the region's only node, and the command prints "
-         "the next steps. To restore single secrets, use 'backup restore-secret'.",
+         "the next steps. To undo a mistake while the region runs, use 'backup undo'.",
      .args = ARGS(BACKUP_SOURCE_OPTIONS, BACKUP_AT, OPT_JSON),
      .example = "--at '2026-12-23 14:05' --recovery-key recovery.pem",
      .check = backup_check_time,

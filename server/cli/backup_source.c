@@ -93,11 +93,12 @@ static bool need_root(void *arg, const uint8_t id[KEYRING_ROOT_ID]) {
 }
 
 static struct target_options target_of(const struct backup_source *source) {
-    return (struct target_options){.place = source->from != NULL ? source->from
-                                                                 : source->config->backup_target,
-                                   .credentials = source->config->backup_credentials,
-                                   .is_keys_only = stored_settings_name_credentials(source->config),
-                                   .must_exist = true};
+    return (struct target_options){
+        .place = source->from != NULL ? source->from : source->config->backup_target,
+        .credentials = source->config->backup_credentials,
+        .is_keys_only = source->request != NULL ? source->request->is_keys_only
+                                                : stored_settings_name_credentials(source->config),
+        .must_exist = true};
 }
 
 enum errc backup_source_open(struct backup_source *source, struct err *err) {
@@ -107,7 +108,7 @@ enum errc backup_source_open(struct backup_source *source, struct err *err) {
     struct repository_options repository = {.target = target_of(source),
                                             .region = source->region,
                                             .world = world_system(),
-                                            .need_root = need_root,
+                                            .need_root = source->request == NULL ? need_root : NULL,
                                             .need_root_arg = source};
     struct err why;
     enum errc code;
@@ -124,6 +125,10 @@ enum errc backup_source_open(struct backup_source *source, struct err *err) {
             "the location of the backups is unknown. Use --from TARGET, or set [backup] target");
     }
     code = repository_open(&repository, &source->repository, err);
+    if (source->request != NULL) {
+        keyring_import(source->keyring, &source->request->keys);
+        return code;
+    }
     if (code == OK && source->recovery_key != NULL) {
         code = recover_roots(source, err);
     } else if (code == OK &&

@@ -4,6 +4,7 @@
 #define SERVER_CLI_BACKUP_SOURCE_H
 
 #include "backup/detour.h"
+#include "backup/manager/child_request.h"
 #include "backup/recovery.h"
 #include "server/command/command.h"
 
@@ -27,12 +28,14 @@
     }
 
 struct backup_source {
-    /* The caller sets the next five members and zeroes the rest. The pointers are borrowed. */
+    /* The caller sets the next members and zeroes the rest. The pointers are borrowed. */
     const struct config *config;
     const char *region;       /* whose backups are read, or NULL for the node's own region */
     const char *from;         /* the target, or NULL for [backup] target */
     const char *recovery_key; /* a private key's file, or NULL to use [keys] root_key */
     const char *former_key;   /* a further root key's file, or NULL */
+    /* A child of the server gets the server's keys instead of reading any, or else this is NULL. */
+    const struct child_request *request;
 
     struct keyring *keyring;
     struct repository *repository;

@@ -211,6 +211,42 @@ def test_a_locked_key_gets_its_policy_aliases_and_grants_back(cluster):
     assert event["userIdentity"]["principalId"] == EUROPE and len(event["responseElements"]["changes"]) == 3
 
 
+def test_a_locked_key_is_reported_and_gets_the_default_policy(cluster):
+    """The second key loses its only administrator, without any change of its policy."""
+    iam, kms, secrets = clients(cluster)
+    new_user(iam, "keeper")
+    denied, orphan, fine = (kms.create_key(MultiRegion=is_multi_region)["KeyMetadata"]["Arn"] for is_multi_region in (True, False, False))
+    secrets.create_secret(Name="pay/db", SecretString="paid", KmsKeyId=denied)
+    keeper = policy(allow("kms:*", Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:user/keeper"}))
+    for key, document in ((denied, LOCK), (orphan, keeper), (fine, policy(allow("kms:*", Principal={"AWS": ROOT}), deny("kms:ScheduleKeyDeletion", Principal="*")))):
+        kms.put_key_policy(KeyId=key, PolicyName="default", Policy=document, BypassPolicyLockoutSafetyCheck=True)
+
+    def locked():
+        return {row["arn"].replace(WEST, EAST) for row in groups.command(cluster.wait_idle(), WEST, "resource-policy", "lockouts")["keys"]}
+    assert locked() == {denied}
+    delete_user(iam, "keeper")
+    assert locked() == {denied, orphan} and reads(cluster, "pay/db") == {DENIED}
+    eventually(lambda: "decrypting with 2 KMS keys" in groups.run(cluster, WEST, "status").stdout, every=1)
+    for key in (denied, orphan):
+        assert "Its policy was" in groups.run(cluster, WEST, "resource-policy", "remove", key).stdout
+    assert not locked() and reads(cluster, "pay/db") == {"paid"}
+    assert [event["responseElements"]["policy"] for event in records(cluster) if event["eventName"] == "RemoveKeyPolicy"] == [LOCK, keeper]
+    assert "must be the ARN of a KMS key" in groups.run(cluster, WEST, "resource-policy", "remove", orphan.replace(":key/", ":alias/")).stderr
+
+
+def test_a_restored_site_does_not_claim_to_undo_a_mistake(cluster):
+    iam, _, _ = clients(cluster)
+    key = new_user(iam, "app")
+    at = moment(cluster)
+    delete_user(iam, "app")
+    moment(cluster)
+    backups.burn(cluster, EAST)
+    said = backups.backup(cluster, EAST, "restore", "--at", at)
+    assert "now valid again" not in said and "The other regions delete them again" in said and "run redoubt backup undo" in said
+    await_reads(cluster.start(EAST), NAME, key, UNKNOWN)
+    assert undo(cluster, EAST, at, "users")["done"] and reads(cluster, NAME, key) == {"first"}
+
+
 @pytest.mark.parametrize("is_multi_region", [False, True], ids=["plain", "multi-Region"])
 def test_a_destroyed_key_returns_with_its_material(cluster, is_multi_region):
     _, kms, secrets = clients(cluster)

@@ -200,6 +200,21 @@ def test_resource_policies_lock_everybody_out(region):
     assert "locked" in cure(region, "secrets_partly_locked", decide=remove)
 
 
+def test_key_policies_lock_everybody_out(region):
+    def lock(*statements):
+        kms.put_key_policy(KeyId=key, PolicyName="default", Policy=json.dumps({"Statement": statements}), BypassPolicyLockoutSafetyCheck=True)
+
+    def remove(node):
+        groups.command(region, node, "resource-policy", "remove", key)
+    kms = region.start().client(EAST, service="kms")
+    key = kms.create_key()["KeyMetadata"]["Arn"]
+    lock({"Effect": "Deny", "Principal": "*", "Action": "kms:*", "Resource": "*"})
+    assert key in cure(region, "keys_locked", decide=remove)
+    lock({"Effect": "Allow", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"}, "Action": "kms:Decrypt", "Resource": "*"})
+    assert key in cure(region, "keys_partly_locked", decide=remove)
+    assert kms.describe_key(KeyId=key)
+
+
 def test_a_copy_in_another_account_fails(region):
     here, there = account_copies.owners(region.start(), Wire(region))
     primary, copy = account_copies.make_pair(here, there, "shared")

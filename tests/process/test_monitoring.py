@@ -137,6 +137,7 @@ TIMES = {
     "PromotedElsewhere": (5, 1, {"secrets_promoted_elsewhere": steps(0, 1)}),
     "DuplicatePrimaries": (5, 1, {"secrets_duplicate_primaries" + PEER: steps(0, 1)}),
     "SecretsLocked": (5, 1, {"secrets_locked": steps(0, 1)}),
+    "KeysLocked": (5, 1, {"keys_locked": steps(0, 1)}),
     "AccountCopiesFailed": (5, 1, {"account_copies_failed": steps(0, 1)}),
     "IdentitiesUnwritable": (2, 0, {"identity_writable": steps(1, 0)}),
     "IdentityChangesLost": (0, 0, {"identity_lost_changes": steps(0, 1)}),

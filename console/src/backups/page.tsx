@@ -1,10 +1,11 @@
-// The page Backups shows the state of the selected region's backups, and starts one.
+// The page Backups shows the state of the selected region's backups, starts one, and compares them with the present.
 import { ArchiveX } from "lucide-preact";
 import { withTimeout } from "../api/aws";
 import { useQuery } from "../api/hooks";
 import { Card, CodeBlock, count, Details, duration, Empty, Loaded, Notice, PageHeader, plural, Stat, Status, Time } from "../design";
 import { useCall, useSession } from "../session/context";
 import { useMay } from "../session/rights";
+import { ChangesCard } from "./changes";
 import { useBackUpNow } from "./start";
 import { type BackupStatus, hasFault, isIntact, problemsOf } from "./status";
 
@@ -103,6 +104,10 @@ function Restoring() {
         <CodeBlock text="redoubt backup restore-secret NAME --at TIME --config FILE" label="Copy the command for one secret" />
       </div>
       <div class="stack tight">
+        <h3>Identities, keys or settings, on one of the region’s nodes</h3>
+        <CodeBlock text="redoubt backup undo WHAT --at TIME --config FILE" label="Copy the command for an undo" />
+      </div>
+      <div class="stack tight">
         <h3>The whole region, on a new node that has never run</h3>
         <CodeBlock text="redoubt backup restore --at TIME --config FILE" label="Copy the command for the region" />
       </div>
@@ -154,6 +159,7 @@ function Report({ status }: { status: BackupStatus }) {
         </Card>
         <Restoring />
       </div>
+      <ChangesCard />
     </>
   );
 }

@@ -70,3 +70,56 @@ slowTest("faults, unchecked objects and a missing leader are shown", async (t) =
     assert.equal(await page.getByText("Intact", { exact: true }).count(), 0);
   }
 });
+
+/** Returns the time before a user was deleted, in the form of the page's field. */
+async function makeMistake(t) {
+  await waitForFirstBackup(t);
+  const document = { Version: "2012-10-17", Statement: { Effect: "Allow", Action: "kms:Decrypt", Resource: "*", Condition: { StringEquals: { "aws:Referer": MARKUP } } } };
+  await t.api.iam("CreateUser", { UserName: "gone" });
+  await t.api.iam("PutUserPolicy", { UserName: "gone", PolicyName: "own", PolicyDocument: JSON.stringify(document) });
+  const since = Math.ceil(Date.now() / 1000) * 1000 + 1000;
+  await eventually(() => Date.now() > since);
+  await t.api.iam("DeleteUserPolicy", { UserName: "gone", PolicyName: "own" });
+  await t.api.iam("DeleteUser", { UserName: "gone" });
+  await t.api.secrets("CreateSecret", { Name: "newcomer", SecretString: "1" });
+  await eventually(async () => (await statusOf(t)).log_lag_ms === 0);
+  return new Date(since).toISOString().replace(/(:00)?\.000Z$/, "");
+}
+
+async function compare(page, since) {
+  await page.getByLabel("Since (UTC)").fill(since);
+  await page.getByRole("button", { name: "Compare" }).click();
+}
+
+test("an administrator sees what has changed since a time", { regions: OWN_TARGET }, async (t) => {
+  const since = await makeMistake(t);
+  const page = await t.signIn({ route: "backups" });
+  t.allow(/cannot be restored to that time/);
+  await compare(page, "2020-01-01T00:00");
+  await page.getByRole("alert").getByText("The comparison has failed").waitFor();
+  await compare(page, since);
+  const row = page.getByRole("row").filter({ hasText: "user/gone" });
+  await row.getByText("Brings it back").waitFor();
+  await row.getByText("+ inline policy own: Allow kms:Decrypt on * if").waitFor();
+  assert.equal(await row.locator("img, script").count(), 0);
+  await page.getByRole("row").filter({ hasText: "secret/newcomer" }).getByText("Leaves it: it is new").waitFor();
+  await page.getByText(`redoubt backup undo everything --at ${since}`).waitFor();
+
+  // The list has the policies of all accounts, so its permission alone is not enough.
+  const user = await t.user({ Action: "redoubt:*" });
+  const limited = await t.signIn({ user, route: "backups" });
+  await limited.getByText("Last verified").waitFor();
+  assert.equal(await limited.getByRole("button", { name: "Compare" }).count(), 0);
+  await assertNoDenials(t.regions, user);
+});
+
+let mistakeAt;
+view("changes", {
+  route: "backups",
+  regions: OWN_TARGET,
+  prepare: async (t) => void (mistakeAt = await makeMistake(t)),
+  open: async (page) => {
+    await compare(page, mistakeAt);
+    await page.getByRole("table", { name: "Changes" }).waitFor();
+  },
+});

@@ -286,6 +286,8 @@ static void test_failures_that_the_leader_finds(void **state) {
     FINDS("rotations_failing", checks->rotations_failing = 1);
     FINDS("copies_failed", checks->copies_failed = 1);
     FINDS("secrets_locked", checks->locked = 1);
+    FINDS("keys_locked", checks->keys_locked = 1);
+    FINDS("(keys_partly_locked)", checks->keys_partly_locked = 1);
     FINDS("(group_keys_differ)", checks->keys_differ = 1);
     FINDS("(group_versions_unguarded)", checks->unguarded = 1);
     FINDS("(group_failover_affects_callers)", checks->affected.n = 1;
