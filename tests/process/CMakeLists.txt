@@ -44,7 +44,7 @@ set(ALL bare_debian false_alarms helm install kit_downloads packages portable
 
 # These files never run under AddressSanitizer and UndefinedBehaviorSanitizer. They measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
-set(WITHOUT_SANITIZERS bare_debian production agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
+set(WITHOUT_SANITIZERS bare_debian production agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets backup_undo_load budget build_scripts canary clients crash databases dev dev_faults
     dev_moves dev_nodes directory false_alarms faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js kit_cli kit_downloads kit_guide kit_neighbours kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
@@ -79,7 +79,7 @@ needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, 
 needs("mariadb-server-core;mariadb-client-core;cracklib-runtime" database_mariadb)
 needs("systemd;libseccomp2" sandbox)
 needs("softhsm2;opensc" root_key)
-needs(python3-cryptography apply_deployment backup_restore create_session signing_helper trust_anchors)
+needs(python3-cryptography apply_deployment backup_restore backup_undo backup_undo_load create_session signing_helper trust_anchors)
 needs("softhsm2;iproute2;golang-go;ca-certificates;jq" signing_helper)
 needs(valgrind budget)
 needs("mount;procps" run)

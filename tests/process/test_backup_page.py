@@ -12,14 +12,17 @@ from backups import backup, burn, wait_safe
 from cluster import BINARY, eventually, free_base_port, wait_in_sync
 from federation import Federation
 import page
+from key_boundaries import allow, policy
 from page import DURATION, TIME, Shell, blocks, without
+from undoing import delete_user, new_key, new_user, reads
 
 PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "backup.md").read_text()
+REFERENCE = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "backup.md").read_text()
 EAST, WEST = "us-east-1", "eu-west-1"
 SECONDS = 60
 LOOKS = ("status", "rejoin", "get-secret-value")  # asked again until they show what the page says
 # What is another one each time, once blanks are single ones.
-CHANGES = (TIME, r"[0-9a-f]{8}-[0-9a-f]{12}-[0-9a-f]{8}", r"\b([0-9a-f]{32}|[0-9a-f]{16}|[0-9a-f]{8})\b",
+CHANGES = (TIME, r"AKIA\w{16}", r"[0-9a-f]{8}-[0-9a-f]{12}-[0-9a-f]{8}", r"\b([0-9a-f]{32}|[0-9a-f]{16}|[0-9a-f]{8})\b",
            DURATION, r"\b[\d.]+ (bytes|KiB|MiB)\b", r"\b\d+( of \d+)?(?= rows)|(?<=log index )\d+")
 
 
@@ -98,6 +101,7 @@ def place():
 def test_every_command(place):
     cluster, client = place.cluster, place.cluster.client(EAST)
     sections = dict(part.split("\n", 1) for part in PAGE.split("\n## ")[1:])
+    sections |= {name: text for name, text in (part.split("\n", 1) for part in REFERENCE.split("\n## ")[1:]) if "    $ " in text and name != "A bucket"}
     n_typed = 0
     for name in ("app/db", "app/mail", "app/queue"):
         client.create_secret(Name=name, SecretString="first", AddReplicaRegions=[{"Region": WEST}])
@@ -118,6 +122,17 @@ def test_every_command(place):
     n_typed += follow(place, sections.pop("Bring secrets back"))
     assert client.get_secret_value(SecretId="app/db")["SecretString"] == "second"
     assert client.get_secret_value(SecretId="app/queue")["SecretString"] == "second"
+
+    iam = cluster.client(EAST, service="iam")
+    good, leaked = sorted((new_user(iam, "app", policy(allow("secretsmanager:GetSecretValue"))), new_key(iam, "app")))
+    time.sleep(0.01)
+    place.good = datetime.datetime.now(datetime.timezone.utc).isoformat()
+    time.sleep(0.01)
+    iam.update_access_key(UserName="app", AccessKeyId=leaked[0], Status="Inactive")
+    delete_user(iam, "app")
+    wait_safe(cluster, EAST)
+    n_typed += follow(place, sections.pop("Undo a mistake"))
+    assert [reads(cluster, "app/db", key, [EAST]) for key in (good, leaked)] == [{"second"}, {"UnrecognizedClientException"}]
 
     wait_safe(cluster, EAST)
     burn(cluster, EAST)

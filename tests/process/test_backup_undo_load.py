@@ -10,6 +10,7 @@ import pytest
 from cluster import eventually
 from enrolment import Host
 from key_boundaries import allow, deny, policy
+from manual import Machines, sections
 from test_replacement import attempt, deploy, wait_safe
 from test_setup import client, some_machines  # noqa: F401
 from timing import within
@@ -162,3 +163,25 @@ def test_three_thousand_users_return(sites):
             eventually(lambda: read(with_key(east, keys[name][0], host=site.host), "app/db") == "first", every=0.2)
         assert read(with_key(east, leaked, host=site.host), "app/db") == "UnrecognizedClientException"
     wait_safe(west)
+
+
+def test_the_whole_deployment_goes_back(sites, tmp_path):
+    """docs/disasters.md has each step once, for the machine east1. The test types it on every machine that the step names."""
+    east, west, third = sites
+    iam, secrets = client(east.admin(), service="iam"), client(east.admin())
+    key, at = new_user(iam, "mistaken"), backed_up(east, west)
+    delete_user(iam, "mistaken")
+    secrets.put_secret_value(SecretId="app/db", SecretString="wrong")
+    backed_up(east, west)
+    for site in sites:
+        site.stop()
+    stop, restore, witness = sections("disasters.md")["Take the whole deployment back"].split("\n**")[1:]
+    with Machines(tmp_path, {"east1": east.folder, "west1": west.folder, "witness": third.folder}) as machines:
+        machines.spellings.append(("2026-12-23 14:05", at))
+        machines.start(*machines.folders)
+        machines.follow(*(stop.replace("east1", name) for name in machines.folders), restore, restore.replace("east1", "west1"))
+        eventually(lambda: "The account takes no writes." in attempt(west, "status").stdout, every=0.5)
+        machines.follow(witness)
+        wait_safe(west)
+        assert [read(with_key(east, key, host=site.host), "app/db") for site in (east, west)] == ["first"] * 2
+        secrets.put_secret_value(SecretId="app/db", SecretString="second")

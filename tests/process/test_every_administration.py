@@ -34,7 +34,7 @@ SOCKET_ONLY = {"AddRegion": "refused for all signed requests"}
 # These changes run after the others and in this order, because they disturb the region or remove what others need.
 LAST = ("DeleteFailoverGroup", "PromoteRegion", "RemoveRegion", "TransferLeadership", "RemoveNode", "SealNode", "UnsealNode")
 # These paths of the socket have neither an operation nor an event, and change nothing by themselves.
-SOCKET_READS = ("/v1/invitations/list", "/v1/faults", "/v1/dev/replication", "/v1/dev/due-work")
+SOCKET_READS = ("/v1/invitations/list", "/v1/faults", "/v1/dev/replication", "/v1/dev/due-work", "/v1/backup/identities/list", "/v1/backup/items/list")
 
 
 @dataclasses.dataclass
@@ -93,7 +93,7 @@ class Deployment:
         self.node_id = self.cluster.node_id(self.node)
         self.address = f"127.0.0.1:{self.cluster.port + DOOR_OFFSETS[1] + PORT_STEP * self.cluster.regions.index(self.other)}"
         self.prepared = {}  # operation: members that name what `prepare` has set up for it
-        self.before_change = None  # the time to which RestoreBackupSecrets goes back
+        self.before_change = None  # the time to which a restore goes back
         self.root_key = self.cluster.data / region / "root.key"
         client = self.cluster.client(region, retries=5)
         self.secret = client.create_secret(Name="sample", SecretString="first", AddReplicaRegions=[{"Region": self.other}])["ARN"]
@@ -123,7 +123,7 @@ class Deployment:
                    "secrets": f"{ACCOUNT}:{self.secret.rpartition(':')[2]}", "addresses": self.address, "backup": "00000000000000ab",
                    "document": "{}", "principal": f"arn:aws:iam::{ACCOUNT}:root", "action": "secretsmanager:ListSecrets",
                    "group": "sample", "regions": f"{self.region},{self.other}", "name": "sample", "role": "machines", "first_region": self.region,
-                   "scope": "all", "ticket_sha256": "ab" * 32, "lifetime": 3600, "expires_in": 3600}
+                   "scope": "all", "ticket_sha256": "ab" * 32, "lifetime": 3600, "expires_in": 3600, "at_ms": 1}
         special = {"ApplyIdentities": {"document": json.dumps({"accounts": {ACCOUNT: {"users": {"applied": {}}}}})},
                    "MoveIdentityHome": {"region": EAST},
                    "ChangeSettings": {"document": json.dumps({"quotas.tags": "60"})},
@@ -158,6 +158,12 @@ class Deployment:
             return not row.get("name_is_taken") and row["id"]
         return eventually(kept, what="the name is free")
 
+    def note_time(self):
+        """A restore names a time, because the later change may be in the target too when it runs."""
+        backups.wait_safe(self.cluster, self.region)
+        self.before_change = datetime.datetime.now(datetime.timezone.utc).isoformat()
+        time.sleep(0.02)
+
     def prepare(self, operation):
         """Sets up what a change needs in order to succeed."""
         if operation.name == "RemoveRegion":  # a third region, because requests may arrive through the second
@@ -179,16 +185,25 @@ class Deployment:
             allow = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "secretsmanager:DescribeSecret", "Resource": "*"}
             self.cluster.client(self.region, retries=5).put_resource_policy(SecretId="rotating", ResourcePolicy=json.dumps({"Statement": [allow]}))
             self.prepared[operation.name] = {"secret": "rotating"}
+        elif operation.name == "RemoveKeyPolicy":
+            allow = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "kms:*", "Resource": "*"}
+            key = self.cluster.client(self.region, retries=5, service="kms").create_key(Policy=json.dumps({"Statement": [allow]}))
+            self.prepared[operation.name] = {"key": key["KeyMetadata"]["Arn"]}
+        elif operation.name == "RestoreIdentities":  # this also prepares RestoreItems, which comes next
+            kms = self.cluster.client(self.region, retries=5, service="kms")
+            kms.create_alias(AliasName="alias/mistaken", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+            self.user("mistaken", EVERYTHING)
+            self.note_time()
+            assert self.command("user", "delete", "mistaken").returncode == 0
+            kms.delete_alias(AliasName="alias/mistaken")
+            backups.wait_safe(self.cluster, self.region)
         elif operation.name == "RevokeInvitation":
             self.prepared[operation.name] = {"how": json.loads(self.command("invitation", "list", "--json").stdout)["invitations"][0]["id"]}
         elif operation.name == "RotateRootKey":
             eventually(lambda: json.loads(self.command("key", "status", "--json").stdout).get("in_force"), what="the region names its root key")
             subprocess.run([BINARY, "key", "next", "--file", self.root_key], check=True, stdout=subprocess.DEVNULL)
         elif operation.name == "RestoreBackupSecrets":
-            # The restore names a time, because the new value may be in the target too when it runs.
-            backups.wait_safe(self.cluster, self.region)
-            self.before_change = datetime.datetime.now(datetime.timezone.utc).isoformat()
-            time.sleep(0.02)
+            self.note_time()
             self.cluster.client(self.region, retries=5).put_secret_value(SecretId="sample", SecretString="second")
             backups.wait_safe(self.cluster, self.region)
 
@@ -196,6 +211,8 @@ class Deployment:
         """Returns (status, answer). Where a request's body is hard to build, the command line sends it."""
         commands = {"CreateInvitation": (["invite", "127.0.0.1", "--ca-key", self.cluster.data / "ca.key"], ""),
                     "ImportSecrets": (["import", "env", "-"], "IMPORTED=value\n"),
+                    "RestoreIdentities": (["backup", "undo", "user/mistaken", "--at", self.before_change, "--yes"], ""),
+                    "RestoreItems": (["backup", "undo", "alias/mistaken", "--at", self.before_change, "--yes"], ""),
                     "RestoreBackupSecrets": (["backup", "restore-secret", "sample", "--at", self.before_change], "")}
         if operation.name not in commands:
             return ask_socket(self.cluster, self.node, operation.method, operation.path, user_name, **self.sample(operation))

@@ -15,7 +15,8 @@ from manual import DOCS, Machines, sections
 
 EAST, THIRD, WEST = REGIONS
 SWITCH_OVER = ("Prepare a switch-over", "Switch over")  # the sections of promotion.md that need three regions
-ELSEWHERE = (*SWITCH_OVER, "Bring back an overwritten secret")  # test_overwritten.py types the last one
+ELSEWHERE = (*SWITCH_OVER, "Bring back an overwritten secret",  # test_overwritten.py types this one
+             "Take the whole deployment back")  # test_backup_undo_load.py types this one
 
 
 def value(cluster, region, name="app/db"):

@@ -46,7 +46,7 @@ class Deployment(Cluster):
                 node = f"{region}/{j}" if self.n_nodes > 1 else region
                 self.add_machine(node, self.data / node, self.port + PORT_STEP * i + j)
                 self.configure(node)
-                if "restore" in self.plan.faults and region != self.witness:
+                if self.plan.has_backups and region != self.witness:
                     settings.edit(self.config(node), backup={"target": self.folder / "backups", "log_interval_ms": 2000})
 
     def configure(self, node):

@@ -36,7 +36,7 @@ class Installation(Deployment):
             self.must(self.join(node, ports[node], line))
         for node in guests:
             self.wait_ready(node)
-        if "restore" in self.plan.faults:
+        if self.plan.has_backups:
             (self.folder / "backups").mkdir()
             self.must(self.run(home, "config", "set", f"backup.target={self.folder}/backups", "backup.log_interval_ms=2000"))
 

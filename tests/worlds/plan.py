@@ -23,6 +23,7 @@ PAST = {"scattered": 0.5, "replicas": 0.5, "regional_keys": 0.4, "former_key": 0
         "lone_multi_region_key": 0.2, "multi_region_pair": 0.3}
 # The remainder of the seed by 8 decides whether the manual's commands build the deployment, and whether the world has an aim.
 INSTALLED_SEEDS, AIMED_SEEDS = (1, 3, 5, 7), (5, 6)
+MISTAKEN_SEEDS = (1, 5, 10)  # the remainders by 11 of the seeds whose administrator makes mistakes
 
 
 @dataclasses.dataclass
@@ -56,6 +57,10 @@ class Plan:
         return OPTIONS[self.mode]
 
     @property
+    def has_backups(self):
+        return "restore" in self.faults or "mistakes" in self.workloads
+
+    @property
     def has_majority_acks(self):
         return self.mode != "acks-1"
 
@@ -84,6 +89,9 @@ def choose(seed: int, rng: random.Random) -> Plan:
         plan = installed(plan, more)
     if plan.aim:
         return aimed(plan, needs, more)
+    # The undo names a time, so all clocks must agree. The choice takes no random number, so that other seeds keep their worlds.
+    if seed % 11 in MISTAKEN_SEEDS and plan.mode == "automatic" and not {"clock", "wrong_start"} & set(plan.faults):
+        plan = dataclasses.replace(plan, workloads=[*plan.workloads, "mistakes"])
     return dataclasses.replace(plan, mishap=more.choice((None, "interruption", "loss")), mishap_seconds=6 * more.random()**2) if plan.past else plan
 
 

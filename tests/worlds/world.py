@@ -13,6 +13,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 
 import checks  # noqa: E402
 import marks  # noqa: E402
+import mistakes  # noqa: E402
 import past  # noqa: E402
 import plan  # noqa: E402
 import simulator  # noqa: E402
@@ -189,7 +190,7 @@ class World:
         deployment.set_up()
         for node in deployment.nodes_of(*deployment.members):
             self.balance(node)
-        time.sleep(3 if "restore" in self.plan.faults else 1)  # the regions take their first backups
+        time.sleep(3 if self.plan.has_backups else 1)  # the regions take their first backups
         if "adopted" in self.plan.workloads:
             others = [{"Region": region} for region in deployment.members[1:]]
             self.adopted = Secret(self, "app/adopted").create(client=self.client.but(region=deployment.members[0]), AddReplicaRegions=others)
@@ -213,7 +214,7 @@ class World:
         if "snapshot" in self.plan.faults:
             self.nemesis.take_snapshot()
         for name in self.plan.workloads:
-            self.spawn(getattr(workloads, name), self)
+            self.spawn(mistakes.make_and_undo if name == "mistakes" else getattr(workloads, name), self)
         if self.plan.widens and self.plan.prefix:
             self.spawn(workloads.widening, self)
         self.spawn(checks.read_at_random, self)

@@ -1,7 +1,7 @@
 // Shows what has changed since a point in time, which is the plan of `redoubt backup undo`.
 import { useState } from "preact/hooks";
 import { useQuery } from "../api/hooks";
-import { Button, Card, CodeBlock, type Column, count, ErrorBox, Notice, plural, Status, Table, TextField, Time, type Tone } from "../design";
+import { Button, Card, CodeBlock, type Column, count, ErrorBox, Notice, plural, Status, Table, TextField, type Tone } from "../design";
 import { type Call, useCall } from "../session/context";
 import { useMay } from "../session/rights";
 import { useParam } from "../shell/route";
@@ -66,7 +66,7 @@ function Result({ result, since }: { result: Changes; since: string }) {
         </Notice>
       ))}
       <p role="status">
-        {result.count === 0 ? "Nothing differs" : plural(result.count, "difference")} from the state of <Time ms={result.moment_ms} />.
+        {result.count === 0 ? "Nothing differs" : plural(result.count, "difference")} from the state at {new Date(result.moment_ms).toISOString()}.
         {result.count > rows.length && ` The table has the first ${count(rows.length)}. The command below lists all of them.`}
       </p>
       {result.count > 0 && (

@@ -3,6 +3,7 @@
 #define KIT_TWINS 1
 #include "tests/unit/api/admin/task_driver.h"
 
+#include "api/admin/restore_route.h"
 #include "api/restore/import_plan.h"
 #include "api/restore/restore_plan.h"
 #include "crypto/digest.h"
@@ -14,6 +15,15 @@ enum { COMMANDS = 2 }; /* for each secret */
 
 static struct machine machine; /* an empty region */
 static struct service service;
+
+/* --- The region is responsible for every secret --- */
+
+enum errc restore_admit(struct task *task) {
+    return OK;
+}
+enum errc restore_route(struct task *task, task_fn *run) {
+    return run(task);
+}
 
 /* --- A fake plan --- */
 
