@@ -76,7 +76,7 @@ def test_a_user_returns_with_everything_that_it_needs(cluster):
 
 
 def test_a_member_that_was_cut_off_takes_the_restored_key(cluster):
-    """That member knows of the key's deletion, and gets the key before it learns that the deletion is undone."""
+    """The member knows of the key's deletion, and gets the key before it learns that the deletion is undone."""
     iam, _, _ = clients(cluster)
     key = new_user(iam, "app")
     at = moment(cluster)

@@ -11,6 +11,7 @@ import botocore.exceptions
 import pytest
 
 import groups
+import undoing
 from backups import burn, configure, make_recovery_key, wait_safe
 from cluster import Cluster, eventually, statuses
 from groups import EAST, EUROPE, WEST
@@ -313,6 +314,19 @@ def test_a_secret_is_deleted_by_mistake(mode):
         wait_safe(cluster, EAST)
         groups.command(cluster, EAST, "backup", "restore-secret", NAME, "--at", then)
         site.assert_kept("before", at=() if site.is_group else (EAST,))
+
+
+def test_a_user_is_deleted_by_mistake():
+    """The modes concern secrets and not identities, so this test runs once."""
+    with undoing.protected() as cluster:
+        iam = cluster.client(EAST, service="iam", retries=5)
+        cluster.client(EAST, retries=5).create_secret(Name=NAME, SecretString="first")
+        key = undoing.new_user(iam, "app")
+        then = undoing.moment(cluster)
+        undoing.delete_user(iam, "app")
+        undoing.await_reads(cluster, NAME, key, "UnrecognizedClientException")
+        undoing.undo(cluster, EAST, then, "user/app")
+        undoing.await_reads(cluster, NAME, key, "first")
 
 
 @each_mode

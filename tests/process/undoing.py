@@ -1,4 +1,4 @@
-"""What the tests of `redoubt backup undo` share: deployments with backups, the command, and a careless administrator."""
+"""The tests of `redoubt backup undo` share deployments with backups, the command, and a careless administrator."""
 import contextlib
 import datetime
 import json

@@ -284,7 +284,7 @@ static bool is_as_expected(const Redoubt__RestoreItem *item, const Redoubt__Rest
         return present == NULL && !item->has_expected;
     }
     item_digest(&present->base, digest);
-    return memcmp(digest, item->expected.data, DIGEST_SIZE) == 0;
+    return digest_equal(digest, item->expected.data, DIGEST_SIZE);
 }
 
 enum errc item_commands_build(struct op_context *context, const struct item_source *source,

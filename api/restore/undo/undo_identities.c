@@ -33,7 +33,7 @@ struct undo_slot *identity_parent(const struct undo_plan *plan, const struct und
                : NULL;
 }
 
-/* --- what an entry needs --- */
+/* --- an entry's dependencies --- */
 
 bool identity_is_original(const struct undo_slot *slot) {
     struct item_facts then, now;

@@ -232,6 +232,13 @@ static const struct expected {
     {"POST", "/v1/groups/conflicts", true, false, false},
     {"POST", "/v1/groups/resolve", true, false, false},
     {"POST", "/v1/groups/value", true, false, false},
+    /* A member has its group's primary apply a restore, or remove a key's policy. */
+    {"POST", "/v1/backup/secrets", true, false, false},
+    {"POST", "/v1/backup/identities", true, false, false},
+    {"POST", "/v1/backup/identities/list", true, false, false},
+    {"POST", "/v1/backup/items", true, false, false},
+    {"POST", "/v1/backup/items/list", true, false, false},
+    {"POST", "/v1/key-policies/remove", true, false, false},
     /* A region gets the material of the multi-Region keys that it proves to have. */
     {"POST", "/v1/keys/exchange", true, false, false},
     {"POST", "/v1/keys/check", true, false, false},
