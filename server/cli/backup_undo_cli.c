@@ -1,6 +1,7 @@
 /* `redoubt backup undo`: shows what has changed since a point in time, and takes it back. */
 #include "base/iso_time.h"
 #include "base/print.h"
+#include "server/cli/client_env.h"
 #include "server/cli/secrets_sink.h"
 #include "server/cli/typed.h"
 #include "server/cli/undo_run.h"
@@ -118,9 +119,11 @@ static enum errc get_consent(const struct cli *cli, struct err *err) {
 
 static void print_words(const char *before, char *const *words, size_t n) {
     for (size_t i = 0; i < n; i++) {
-        const bool is_plain = strpbrk(words[i], "*?") == NULL;
+        AUTO(buf_fini) struct buf word;
 
-        print(stdout, is_plain ? " %s%s" : " %s'%s'", before, words[i]);
+        buf_init(&word, 4 * strlen(words[i]) + sizeof("''"));
+        shell_word_write(&word, words[i], strlen(words[i]));
+        print(stdout, " %s%.*s", before, (int)word.len, (const char *)word.data);
     }
 }
 

@@ -16,7 +16,7 @@ STRANGER = "210987654321"
 # What a request says where it must say something.
 MEMBERS = {"id": "00000000000000ab", "region": WEST, "secret": "app/db", "secrets": f"{ACCOUNT}:nothing-abcdef", "group": "absent", "regions": EAST,
            "document": "{}", "backup": "00000000000000ab", "principal": f"arn:aws:iam::{ACCOUNT}:user/nobody", "action": "secretsmanager:ListSecrets",
-           "name": "web1", "role": "web", "first_region": EAST, "ticket_sha256": "ab" * 32, "lifetime": 3600, "expires_in": 3600}
+           "name": "web1", "role": "web", "first_region": EAST, "ticket_sha256": "ab" * 32, "lifetime": 3600, "expires_in": 3600, "at_ms": 1}
 LAST = ("EndSessions", "RemoveRegion", "SealNode")  # nothing is as before behind them
 
 

@@ -401,8 +401,8 @@ def test_a_machine_that_is_not_a_node_verifies_a_backup(node, tmp_path):
     assert not list((tmp_path / "scratch").iterdir())
 
 
-@pytest.mark.parametrize("words, name", [(["verify"], "verify"), (["restore-secret", "one"], "past")])
-def test_a_command_leaves_the_temporary_folder_of_another_alone(node, words, name):
+@pytest.mark.parametrize("words, name, users", [(["verify"], "verify", "verify"), (["restore-secret", "one"], "past", "restore-secret or undo")])
+def test_a_command_leaves_the_temporary_folder_of_another_alone(node, words, name, users):
     folder = node.node_data("us-east-1") / name
     (folder / "state").mkdir(parents=True)
     descriptor = os.open(folder, os.O_RDONLY)
@@ -411,7 +411,7 @@ def test_a_command_leaves_the_temporary_folder_of_another_alone(node, words, nam
         said = backup(node, "us-east-1", *words, "--from", node.folder / "target", fails=True)
     finally:
         os.close(descriptor)
-    assert f"another {words[0]} command is using {folder}" in said and (folder / "state").is_dir()
+    assert f"another {users} command is using {folder}" in said and (folder / "state").is_dir()
 
 
 def test_what_a_loss_of_power_left(tmp_path):

@@ -473,29 +473,19 @@ groups:
           problems: secrets_locked
           runbook: docs/access.md#policies-that-lock-everybody-out
           summary: In {{ $labels.region }}, a resource policy lets nobody read {{ $value }} of the secrets.
-
-      - alert: RedoubtKeysLocked
-        expr: |
-          max by (job, region) (max_over_time(redoubt_keys_locked[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          problems: keys_locked
-          runbook: docs/access.md#policies-that-lock-everybody-out
-          summary: In {{ $labels.region }}, a key policy lets nobody decrypt with {{ $value }} of the KMS keys.
-
-      - alert: RedoubtKeysLocked
-        expr: |
-          max by (job, region) (max_over_time(redoubt_keys_locked[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          problems: keys_locked
-          runbook: docs/access.md#policies-that-lock-everybody-out
-          summary: In {{ $labels.region }}, a key policy lets nobody decrypt with {{ $value }} of the KMS keys.
           description: Run `redoubt resource-policy lockouts` for the secrets and the reasons.
+
+      - alert: RedoubtKeysLocked
+        expr: |
+          max by (job, region) (max_over_time(redoubt_keys_locked[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: keys_locked
+          runbook: docs/access.md#policies-that-lock-everybody-out
+          summary: In {{ $labels.region }}, a key policy lets nobody decrypt with {{ $value }} of the KMS keys.
+          description: Run `redoubt resource-policy lockouts` for the keys and the reasons.
 
       - alert: RedoubtAccountCopiesFailed
         expr: |
