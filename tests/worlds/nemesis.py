@@ -45,8 +45,9 @@ class Nemesis(Health):
         while time.monotonic() < deadline:
             time.sleep(0.002 if len(names) == 1 else 0.01)
             for name, (count, host) in marks.read(names).items():
-                if count > before[name][0]:
-                    node = next(node for node, machine in self.deployment.machines.items() if machine.host == host)
+                # A command that replays a backed-up log passes marks too, but not on a server's host.
+                node = next((node for node, machine in self.deployment.machines.items() if machine.host == host), None)
+                if count > before[name][0] and node:
                     self.world.trace(f"{node} has passed the mark {name}")
                     return self.deployment.region_of(node)
         return None
