@@ -47,6 +47,7 @@ struct peer_probes {
     uint64_t result_sent_ms, result_ms; /* the start and the end of the last completed probe */
     unsigned failures;                  /* in a row */
     bool is_refused;
+    bool was_refused; /* by the peer's latest answer, however long it has been silent since */
     char error[256];
 };
 

@@ -55,6 +55,7 @@ static void probe(struct job *job, const struct service *service, struct peer_pr
         probes->result_ms = job_now_ms(job);
         probes->failures = call->code == OK ? 0 : probes->failures + 1;
         probes->is_refused = call->code == OK && call->status == 403;
+        probes->was_refused = call->code == OK ? probes->is_refused : probes->was_refused;
         (void)snprintf(probes->error, sizeof(probes->error), "%s",
                        call->code == OK ? "" : call->error);
     }

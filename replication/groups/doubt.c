@@ -46,7 +46,7 @@ static void sort_region(void *arg, const struct peer_region *region) {
             region_list_add(facts->configured_witnesses, REGION_LIST, region->name);
         }
     } else {
-        facts->is_refused |= region->probes.is_refused;
+        facts->is_refused |= region->probes.was_refused;
     }
 }
 

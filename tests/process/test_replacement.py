@@ -265,6 +265,8 @@ def test_a_removed_site_is_not_ready_once_a_peer_refuses_it(machines):
     assert attempt(europe, "health").returncode == 0
     west.run("region", "remove", EUROPE, "--force")
     eventually(lambda: attempt(europe, "health").returncode == 1, 30, 0.5)
+    west.stop()  # a balancer turns to the regions that are only ready when the others fail
+    time.sleep(8)  # longer than the interval of the probes
     done = attempt(europe, "health")
     assert "redoubt region accept-state" in done.stdout + done.stderr
     europe.run("region", "accept-state")
