@@ -186,23 +186,24 @@ def test_an_import_runs_only_at_the_primary(cluster):
     assert cluster.client(C).get_secret_value(SecretId="app/IMPORTED")["SecretString"] == "value"
 
 
-def test_a_restore_runs_only_at_the_primary(cluster):
+@pytest.mark.parametrize("typed_in", [A, B])
+def test_a_restore_runs_in_any_member(cluster, typed_in):
+    name = f"app/restored-in-{typed_in}"
     client = cluster.client(A)
     for region in (A, B):
         wait_safe(cluster, region)  # a time before the first backup cannot be restored
-    arn = client.create_secret(Name="app/restored", SecretString="then")["ARN"]
+    arn = client.create_secret(Name=name, SecretString="then")["ARN"]
     wait_in_sync(client, arn, [B, C])
     time.sleep(0.02)  # the time must differ from that of the writes before and after it
-    words = ("backup", "restore-secret", "app/restored", "--at", datetime.datetime.now(datetime.timezone.utc).isoformat())
+    words = ("backup", "restore-secret", name, "--at", datetime.datetime.now(datetime.timezone.utc).isoformat())
     time.sleep(0.02)
     client.delete_secret(SecretId=arn, ForceDeleteWithoutRecovery=True)
-    eventually(lambda: not listed(cluster.client(B), name="app/restored"), what="the deletion in another member")
+    eventually(lambda: not listed(cluster.client(B), name=name), what="the deletion in another member")
     for region in (A, B):
         wait_safe(cluster, region)
 
-    refused = groups.run(cluster, B, *words)
-    assert refused.returncode != 0 and f"primary region, {A}" in refused.stdout + refused.stderr
-    groups.command(cluster, A, *words)
+    groups.command(cluster, typed_in, *words)
+    assert client.get_secret_value(SecretId=arn)["SecretString"] == "then"
     wait_in_sync(client, arn, [B, C])
     assert cluster.client(C).get_secret_value(SecretId=arn)["SecretString"] == "then"
 
