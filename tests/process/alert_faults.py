@@ -449,7 +449,8 @@ def an_upgrade_is_unfinished_and_secrets_do_not_arrive(watch):
         key = cluster.client(EAST, retries=3, service="kms").create_key(Policy=deny.replace("secretsmanager:GetSecretValue", "kms:*"),
                                                                         BypassPolicyLockoutSafetyCheck=True)["KeyMetadata"]["Arn"]
         watch.scrape(cluster)
-        watch.expect(f"LevelBehind {EAST}", f"ReplicationWithoutPeer {EAST}", f"AccountCopiesFailed {EAST}", f"SecretsLocked {EAST}", f"KeysLocked {EAST}")
+        watch.expect(f"LevelBehind {EAST}", f"ReplicationWithoutPeer {EAST}", f"AccountCopiesFailed {EAST}", f"SecretsLocked {EAST}",
+                     f"KeysLocked {EAST}")
         groups.command(cluster, EAST, "resource-policy", "remove", key)
         cluster.client(EAST, retries=3).delete_resource_policy(SecretId="waits")
         cluster.node_command(EAST, "raise-level")

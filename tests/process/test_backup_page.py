@@ -101,7 +101,8 @@ def place():
 def test_every_command(place):
     cluster, client = place.cluster, place.cluster.client(EAST)
     sections = dict(part.split("\n", 1) for part in PAGE.split("\n## ")[1:])
-    sections |= {name: text for name, text in (part.split("\n", 1) for part in REFERENCE.split("\n## ")[1:]) if "    $ " in text and name != "A bucket"}
+    sections |= {name: text for name, text in (part.split("\n", 1) for part in REFERENCE.split("\n## ")[1:])
+                 if "    $ " in text and name != "A bucket"}
     n_typed = 0
     for name in ("app/db", "app/mail", "app/queue"):
         client.create_secret(Name=name, SecretString="first", AddReplicaRegions=[{"Region": WEST}])

@@ -66,7 +66,8 @@ def test_a_user_returns_with_everything_that_it_needs(cluster):
     # The home has recorded the change, with the region and the user that have asked for it.
     event, = [event for event in records(cluster) if event["eventName"] == "RestoreIdentities"]
     assert {"name": f"user/{ACCOUNT}/app", "outcome": "recreated"} in event["responseElements"]["changes"]
-    assert event["additionalEventData"]["askedInRegion"] == WEST and "uid " in event["userIdentity"]["principalId"] and key[1] not in json.dumps(event)
+    assert event["additionalEventData"]["askedInRegion"] == WEST and "uid " in event["userIdentity"]["principalId"]
+    assert key[1] not in json.dumps(event)
 
     # The key is active in every member's own copy, whichever of them becomes the home.
     cluster.kill(EAST)
@@ -177,7 +178,8 @@ def test_a_choice_is_checked_before_anything_changes(cluster):
     for name in ("app", "spared"):
         delete_user(iam, name)
     backups.wait_safe(cluster, EAST)
-    for words, status, message in [((), 2, "say what to restore"), (("app",), 2, "does not begin with a kind"), (("user/nobody",), 1, "matches nothing"),
+    for words, status, message in [((), 2, "say what to restore"), (("app",), 2, "does not begin with a kind"),
+                                   (("user/nobody",), 1, "matches nothing"),
                                    (("users", "--except", "user/spred"), 1, "user/spred matches nothing")]:
         done = groups.run(cluster, EAST, "backup", "undo", *words, "--at", at, "--yes")
         assert (done.returncode, message in done.stderr) == (status, True), done
@@ -218,7 +220,8 @@ def test_a_locked_key_is_reported_and_gets_the_default_policy(cluster):
     denied, orphan, fine = (kms.create_key(MultiRegion=is_multi_region)["KeyMetadata"]["Arn"] for is_multi_region in (True, False, False))
     secrets.create_secret(Name="pay/db", SecretString="paid", KmsKeyId=denied)
     keeper = policy(allow("kms:*", Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:user/keeper"}))
-    for key, document in ((denied, LOCK), (orphan, keeper), (fine, policy(allow("kms:*", Principal={"AWS": ROOT}), deny("kms:ScheduleKeyDeletion", Principal="*")))):
+    undeletable = policy(allow("kms:*", Principal={"AWS": ROOT}), deny("kms:ScheduleKeyDeletion", Principal="*"))
+    for key, document in ((denied, LOCK), (orphan, keeper), (fine, undeletable)):
         kms.put_key_policy(KeyId=key, PolicyName="default", Policy=document, BypassPolicyLockoutSafetyCheck=True)
 
     def locked():
@@ -382,7 +385,8 @@ def snapshot(iam):
     found = {"profiles": iam.list_instance_profiles()["InstanceProfiles"], "providers": iam.list_open_id_connect_providers()}
     for kind in ("user", "group", "role"):
         for name in [entity[f"{kind.title()}Name"] for entity in getattr(iam, f"list_{kind}s")()[f"{kind.title()}s"]]:
-            calls = [f"get_{kind}", f"list_{kind}_policies", f"list_attached_{kind}_policies"] + ["list_access_keys", "list_groups_for_user"] * (kind == "user")
+            calls = [f"get_{kind}", f"list_{kind}_policies", f"list_attached_{kind}_policies"]
+            calls += ["list_access_keys", "list_groups_for_user"] * (kind == "user")
             found[f"{kind}/{name}"] = [getattr(iam, call)(**{f"{kind.title()}Name": name}) for call in calls]
     for row in iam.list_policies(Scope="Local")["Policies"]:
         found[row["Arn"]] = [iam.get_policy(PolicyArn=row["Arn"]), iam.list_policy_versions(PolicyArn=row["Arn"])]
@@ -407,7 +411,8 @@ def change_at_random(iam, rng, steps, secrets):
             ("put_user_permissions_boundary", {**user, "PermissionsBoundary": arn["PolicyArn"]}),
             ("add_role_to_instance_profile", profile | role), ("remove_role_from_instance_profile", profile | role),
             ("tag_user", {**user, "Tags": [{"Key": "team", "Value": name}]}),
-            ("update_user", {**user, "NewUserName": f"user{rng.randrange(4)}"}), ("update_group", {**group, "NewGroupName": f"group{rng.randrange(4)}"}),
+            ("update_user", {**user, "NewUserName": f"user{rng.randrange(4)}"}),
+            ("update_group", {**group, "NewGroupName": f"group{rng.randrange(4)}"}),
             ("create_open_id_connect_provider", {"Url": f"https://{name}.example.org", "ClientIDList": ["app"], "ThumbprintList": ["0" * 40]})])
         with contextlib.suppress(botocore.exceptions.ClientError):
             reply = delete_user(iam, user["UserName"]) if call == "destroy" else getattr(iam, call)(**members)

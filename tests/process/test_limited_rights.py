@@ -297,7 +297,7 @@ def test_the_managed_policies_reach_no_value_and_change_no_identity():
         users = {policy: make_user(cluster, attached=policy) for policy in ("RedoubtViewer", "RedoubtOperator")}
         members = {"id": "00000000000000ab", "backup": "00000000000000ab", "region": WEST, "secret": arn, "document": "{}",
                    "secrets": f"{ACCOUNT}:{arn.partition(':secret:')[2]}", "principal": users["RedoubtViewer"][0],
-                   "action": "secretsmanager:GetSecretValue", "lifetime": 3600, "expires_in": 3600}
+                   "action": "secretsmanager:GetSecretValue", "lifetime": 3600, "expires_in": 3600, "at_ms": 1}
         before, allowed = identities(cluster), {}
         for policy, (_, key) in users.items():
             session = sign_in(cluster, key)
