@@ -60,6 +60,7 @@
 #include <stdatomic.h>
 
 struct due_board;
+struct endpoint_board;
 struct event_hook;
 struct first_reads;
 struct functions;
@@ -142,13 +143,13 @@ struct service {
     struct console_links *console_links;       /* NULL: the node issues no console links */
     const char *_Atomic administrators;        /* the administering accounts, as "A, B" */
     const char *_Atomic peer_ca;               /* the path of the deployment's CA certificate */
-    const char *_Atomic tls_names;             /* [api] tls_names, or NULL */
+    const char *_Atomic tls_names;             /* the API's further names, or NULL */
     const char *_Atomic private_networks;      /* [rotation] private_networks */
     setting_check_fn *check_setting;           /* NULL: the node stores no settings */
     struct settings_board *settings;           /* may be NULL */
     const char
         *_Atomic peer_ca_key; /* the path of the CA's key; NULL: this node signs no certificates */
-    const char *api_url;      /* at which clients reach this node; may be NULL */
+    struct endpoint_board *endpoint; /* see api/public_endpoint.h; may be NULL */
     /* This member may be NULL only if no group needs a majority. */
     struct group_monitor *group_monitor;
     struct watch_hub *watch_hub; /* keeps the waiting requests of the change feed */

@@ -110,6 +110,8 @@ enum {
     LEVEL_OF_REDATING = 13,
     /* The move of a secret to a group's key ends the keys that callers have named for members. */
     LEVEL_OF_UNIFIED_KEYS = 13,
+    /* The settings name public URLs and authorities, and a machine records which of them it has. */
+    LEVEL_OF_PUBLIC_ENDPOINT = 13,
     /* A deleted access key can return from a backup into the running directory. */
     LEVEL_OF_UNDO = 13,
 };

@@ -253,6 +253,26 @@ static bool set_server_name(CURL *easy, struct calling *calling, const struct ht
     return is_good;
 }
 
+static char diversion[4 * LIMIT_ADDRESS]; /* in the form of CURLOPT_CONNECT_TO */
+
+void http_call_divert(const char *place, const char *address) {
+    char line[sizeof(diversion)];
+
+    (void)snprintf(line, sizeof(line), "%s:%s", place, address);
+    if (strcmp(line, diversion) != 0) { /* a further client of the process changes nothing */
+        memcpy(diversion, line, strlen(line) + 1);
+    }
+}
+
+static bool set_diversion(CURL *easy, struct calling *calling) {
+    if (diversion[0] == '\0' || calling->connect_to != NULL) {
+        return true;
+    }
+    calling->connect_to = curl_slist_append(NULL, diversion);
+    return calling->connect_to != NULL &&
+           curl_easy_setopt(easy, CURLOPT_CONNECT_TO, calling->connect_to) == CURLE_OK;
+}
+
 static bool set_tls(CURL *easy, struct calling *calling, const struct http_url *url,
                     struct curl_slist *headers) {
     const struct http_tls *tls = calling->call->tls;
@@ -390,7 +410,7 @@ enum errc http_call(const struct http_call *call, struct http_answer *ret, struc
     easy = curl_library_new_handle();
     headers = make_headers(call->headers);
     code = easy != NULL && headers != NULL && set_up(easy, &calling, headers) &&
-                   set_tls(easy, &calling, &url, headers)
+                   set_tls(easy, &calling, &url, headers) && set_diversion(easy, &calling)
                ? set_authorities(easy, call->connections, url.is_https ? call->ca : NULL, err)
                : err_default(err, ERR_NO_MEMORY);
     if (code == OK) {

@@ -191,6 +191,9 @@ static void reload_api(struct certificates *certificates) {
     struct err err;
     enum errc code = check_life(path, &end_s, &err);
 
+    if (code == OK && certificates->admit_cb != NULL) {
+        code = certificates->admit_cb(certificates->admit_arg, path, &err);
+    }
     if (code == OK) {
         code = tls_reload(certificates->api, &files, &err);
     }

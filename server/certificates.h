@@ -29,6 +29,9 @@ struct certificates {
     uint64_t generation;         /* a new certificate between nodes must have it too */
     struct file_stamp read[CERTIFICATES_FILES]; /* when the listeners last read them */
     struct file_stamp seen[CERTIFICATES_FILES]; /* at the last look */
+    /* Decides whether the API may take the certificate in a file. May be NULL. */
+    enum errc (*admit_cb)(void *arg, const char *cert_path, struct err *err);
+    void *admit_arg;
 };
 
 /* What this node shows other nodes, as a server and as a client. Borrows the settings. */

@@ -40,6 +40,8 @@ static const struct command_family families[] = {
     {"health", OPERATE, NULL},
     {"server", OPERATE, NULL},
     {"config", OPERATE, "Change, show and check the settings"},
+    {"authority", OPERATE, "Choose the certificate authorities that clients trust"},
+    {"certificate", OPERATE, "Give the API a certificate from another authority"},
     {"node", OPERATE, "Add, remove and repair the nodes of a region"},
     {"key", OPERATE, "Manage the region's root key, and seal or unseal a node"},
     {"rotation", OPERATE, "Rotate secrets, and show the results of rotations"},

@@ -4,6 +4,7 @@
 #include "api/serving/recovery.h"
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
+#include "api/status/url_probes.h"
 #include "jobs/access_day_sender.h"
 #include "jobs/identity_keeper.h"
 #include "jobs/key_copy_sender.h"
@@ -66,6 +67,7 @@ void jobs_start(struct parts *parts) {
         [JOB_RECOVERY] = {recovery_keeper_job, service},
         [JOB_ROTATIONS] = {runner_job, parts->runner},
         [JOB_SAMPLES] = {census_samples_job, parts->telemetry.census},
+        [JOB_URL_PROBES] = {service->test == NULL ? url_probes_job : NULL, service},
         [JOB_WATERMARKS] = {watermarks_job, service->board},
         [JOB_WITNESS_SETTINGS] = {service->is_witness ? witness_settings_job : NULL,
                                   service->settings},

@@ -5,6 +5,7 @@
 #include "api/sign_in_calls.h"
 #include "backup/manager/backup_manager.h"
 #include "base/self.h"
+#include "net/public_urls.h"
 #include "server/certificate_check.h"
 #include "server/config/stored_settings.h"
 
@@ -26,12 +27,14 @@ static const char *given(const char *text) {
 enum errc live_parts_set_texts(struct parts *parts, const struct config *config, struct err *err) {
     struct service *service = &parts->service;
     const enum errc code = live_settings_check_room(&parts->live, err);
+    char names[TLS_HOSTS_MAX + 1] = "";
 
     if (code != OK) {
         return code;
     }
+    public_hosts_add(config->public_url, config->tls_names, names);
     service->private_networks = live_settings_keep(&parts->live, config->private_networks);
-    service->tls_names = keep(parts, config->tls_names);
+    service->tls_names = keep(parts, names);
     service->peer_ca_key = keep(parts, config->peer_ca_key);
     if (parts->http != NULL && !config->is_witness) {
         http_server_set_balancers(parts->http, API_LISTENER,
@@ -211,7 +214,7 @@ static enum errc move_metrics(struct parts *parts, const struct config *next, st
 
 const struct live_part live_parts[] = {
     {"api.proxy_protocol_from api.forwarded_for_from api.tls_names peer.ca_key peer.renew "
-     "rotation.private_networks",
+     "api.public_url rotation.private_networks",
      live_parts_set_texts},
     {"api.tls_cert api.tls_key peer.cert peer.key", check_certificates},
     {"backup.", replace_backups},

@@ -6,6 +6,7 @@
 #include "server/certificate_check.h"
 #include "server/config/renewed_files.h"
 #include "server/config/stored_settings.h"
+#include "server/endpoint_keeper.h"
 #include "server/live_parts.h"
 #include "server/settings_report.h"
 #include "storage/engine/key.h"
@@ -181,6 +182,17 @@ static bool select_certificates(struct config *wanted) {
     return strcmp(api, wanted->api_cert) != 0 || strcmp(peer, wanted->peer_cert) != 0;
 }
 
+/* Returns true if the public URLs or the clients' authorities have changed. */
+static bool update_endpoint(struct parts *parts) {
+    struct view *view = serving_verdict(&parts->service, NULL, LACKS_SETTINGS) != NULL
+                            ? NULL
+                            : view_new(parts->service.engine);
+    const bool has_changed = endpoint_keeper_update(parts, view);
+
+    view_free(view);
+    return has_changed;
+}
+
 void reload_follow(struct parts *parts, bool reads_files) {
     AUTO(shared_settings_fini) struct shared_settings stored = {.of_all = NULL};
     const uint64_t now_ms = world_mono_ms(world_system());
@@ -204,7 +216,11 @@ void reload_follow(struct parts *parts, bool reads_files) {
         converge(parts, &(struct counts){.taken = 0});
         log_set_level(level_of(parts->config));
     }
-    if (has_moved || (has_tried && parts->renewal.outcome.code == OK) ||
+    /* Other authorities or URLs may make a refused certificate acceptable. */
+    const bool may_admit = update_endpoint(parts) && metric_now_at(METRIC_CERTIFICATE_REFUSED,
+                                                                   METRIC_CERTIFICATE_API, 0) != 0;
+
+    if (has_moved || may_admit || (has_tried && parts->renewal.outcome.code == OK) ||
         (reads_files && certificates_check(&parts->certificates))) {
         reload_certificates(parts);
     }
@@ -213,7 +229,8 @@ void reload_follow(struct parts *parts, bool reads_files) {
     }
     /* A balancer must not send clients to a node whose certificate they would refuse. If no node
      * signs, the node serves the clients that call it by its own name. */
-    if (is_first && (!parts->renewal.lacks_names || parts->renewal.is_failing)) {
+    if (is_first && (parts->following.verify_ms != 0 || parts->service.is_witness) &&
+        (!parts->renewal.lacks_names || parts->renewal.is_failing)) {
         parts->service.own_reasons &= ~REASON(UNCONFIGURED);
     }
     settings_report_publish(parts, &stored);
@@ -330,6 +347,7 @@ void reload_certificates(struct parts *parts) {
         node_reload(parts->service.node, live_settings_peer_files(&parts->live));
         peer_client_reload(parts->service.peers, live_settings_peer_files(&parts->live));
     }
+    (void)update_endpoint(parts);
     telemetry_reload(&parts->telemetry);
     if (parts->service.trail != NULL) {
         trail_reopen(parts->service.trail);

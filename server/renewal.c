@@ -5,6 +5,7 @@
 #include "cluster/raft/transport/member.h"
 #include "crypto/tls/tls_hosts.h"
 #include "crypto/tls/tls_renewal.h"
+#include "net/public_urls.h"
 #include "server/command/members.h"
 #include "server/config/renewed_files.h"
 #include "server/node/join.h"
@@ -165,7 +166,7 @@ static bool lacks_names(struct renewal *renewal, const struct config *config,
     memcpy(renewal->hosts,
            tls_facts_read(&files, &configured, NULL) == OK ? configured.hosts : in_use->hosts,
            sizeof(renewal->hosts));
-    (void)tls_hosts_add(renewal->hosts, config->tls_names);
+    public_hosts_add(config->public_url, config->tls_names, renewal->hosts);
     renewal->lacks_names = !tls_hosts_cover(in_use->hosts, renewal->hosts);
     return renewal->lacks_names || !tls_hosts_cover(renewal->hosts, in_use->hosts);
 }

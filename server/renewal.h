@@ -1,5 +1,5 @@
 /* Renews this node's certificates before they expire, and gives the API's certificate the names in
- * [api] tls_names (docs/certificates.md).
+ * [api] tls_names and public_url (docs/certificates.md).
  *
  * A thread asks the other nodes in turn until one signs (api/admin/certificates.c). It only writes
  * a file, which the server then loads like any changed certificate. Main thread. */

@@ -73,7 +73,8 @@ static int wait_for_end(struct parts *parts) {
             if (looks) {
                 (void)invitations_sweep(&parts->service);
             }
-            reload_follow(parts, looks);
+            reload_follow(parts,
+                          atomic_exchange(&parts->endpoint_board.wants_scan, false) || looks);
         } else if (number == SIGHUP) {
             LOG_INFO("server.reload");
             reload_configuration(parts);

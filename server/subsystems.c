@@ -41,6 +41,7 @@
 #include "server/connections.h"
 #include "server/dev/fault.h"
 #include "server/duplicates.h"
+#include "server/endpoint_keeper.h"
 #include "server/live_parts.h"
 #include "server/other_regions.h"
 #include "server/replacement.h"
@@ -78,6 +79,7 @@ static enum errc read_files(struct parts *parts, struct err *err) {
     enum errc code = made(parts->wanted = config_copy(config), err);
 
     settings_board_init(&parts->settings_board);
+    endpoint_board_init(&parts->endpoint_board);
     code = code == OK ? live_settings_prepare(&parts->live, config, true, err) : code;
     code = code == OK ? live_parts_set_texts(parts, config, err) : code;
     if (code == OK) {
@@ -95,6 +97,11 @@ static enum errc read_files(struct parts *parts, struct err *err) {
     if (code == OK) {
         code = certificates_open(&parts->certificates, config, err);
     }
+    if (code == OK) {
+        parts->certificates.admit_cb = endpoint_keeper_admit;
+        parts->certificates.admit_arg = parts;
+        (void)endpoint_keeper_update(parts, NULL);
+    }
     parts->is_configured = code == OK;
     return code;
 }
@@ -110,6 +117,7 @@ static void free_files(struct parts *parts) {
     web_identities_free(parts->web_identities);
     live_settings_free(&parts->live);
     settings_board_fini(&parts->settings_board);
+    endpoint_board_fini(&parts->endpoint_board);
     config_free(parts->wanted);
 }
 
@@ -596,10 +604,9 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .is_witness = config->is_witness,
                     .quotas = &config->quotas,
                     .check_setting = stored_setting_check,
-                    .settings = &parts->settings_board},
+                    .settings = &parts->settings_board,
+                    .endpoint = &parts->endpoint_board},
     };
-    server_place_access(config, &parts->access);
-    parts->service.api_url = config->is_witness ? NULL : parts->access.url;
     if (test != NULL) {
         parts->test_world = world_shifted(&test->clock_offset_ms);
         parts->service.world = &parts->test_world;
@@ -619,6 +626,7 @@ size_t subsystems_start(struct parts *parts, enum errc *ret_code, struct err *er
 /* Outbound calls are cancelled first, so that an unresponsive host cannot delay the shutdown. */
 void subsystems_stop(struct parts *parts, size_t n) {
     resolver_set_stopping(true);
+    parts->endpoint_board.is_stopping = true;
     scheduler_stop(parts->service.scheduler);
     cloud_regions_stop(parts->others.clouds);
     runner_stop(parts->runner);

@@ -2,12 +2,12 @@
 #ifndef SERVER_SUBSYSTEMS_H
 #define SERVER_SUBSYSTEMS_H
 
+#include "api/public_endpoint.h"
 #include "api/request.h"
 #include "api/status/telemetry.h"
 #include "cluster/root_key/root_key_manager.h"
 #include "crypto/root_key/root_source.h"
 #include "server/certificates.h"
-#include "server/command/server_place.h"
 #include "server/config/audit_paths.h"
 #include "server/config/config.h"
 #include "server/disk_reserve.h"
@@ -26,8 +26,11 @@ struct parts {
     struct {
         uint64_t digest;   /* identifies the stored settings that `wanted` has */
         uint64_t retry_ms; /* monotonic; when refused settings are tried again */
+        uint64_t
+            verify_ms; /* monotonic; when the API's certificate is verified again; 0 at first */
     } following;
     struct settings_board settings_board;
+    struct endpoint_board endpoint_board;
     struct renewal renewal;
     struct root_key_cache *root_key_cache; /* borrowed */
     struct service service;                /* owns the objects that it points to, except `faults` */
@@ -35,7 +38,6 @@ struct parts {
     struct web_identities *web_identities;
     struct root_source root_source;
     struct certificates certificates;
-    struct server_access access; /* holds the service's `api_url` */
     struct other_regions others;
     struct http_server *http;
     struct http_server *metrics_http; /* NULL unless the metrics listener has moved */

@@ -2,7 +2,8 @@
  * authority's key can do this, and server/renewal.c looks for such a node.
  *
  * The caller must still be a member of its region. The successor has the identity of the old
- * certificate. A certificate for the API may also get the names in [api] tls_names. */
+ * certificate. A certificate for the API may also get the names in [api] tls_names and
+ * public_url. */
 #include "api/admin/admin.h"
 #include "api/shared_settings.h"
 #include "api/status/overview.h"
@@ -10,6 +11,7 @@
 #include "base/node_id.h"
 #include "crypto/tls/tls_hosts.h"
 #include "crypto/tls/tls_renewal.h"
+#include "net/public_urls.h"
 
 #include <inttypes.h>
 
@@ -103,14 +105,14 @@ static enum errc check_hosts(struct task *task, struct tls_facts *former) {
     const struct in *in = task->in;
     AUTO(shared_settings_fini) struct shared_settings settings;
     const enum errc code = shared_settings_read(task->view, task->peer_region, &settings);
-    const char *names = shared_settings_find(&settings, "api.tls_names");
+    char names[TLS_HOSTS_MAX + 1] = "";
     const char *own_names = task->service->tls_names;
     const char *rest = in->hosts, *host;
     size_t len;
 
-    if (names == NULL || (!is_from_own_region(task) &&
-                          !service_shares_identities(task->service, task->peer_region))) {
-        names = "";
+    if (is_from_own_region(task) || service_shares_identities(task->service, task->peer_region)) {
+        public_hosts_add(shared_settings_find(&settings, SETTING_PUBLIC_URL),
+                         shared_settings_find(&settings, SETTING_TLS_NAMES), names);
     }
     own_names = own_names != NULL && is_from_own_region(task) ? own_names : "";
     while (code == OK && tls_hosts_next(&rest, &host, &len)) {

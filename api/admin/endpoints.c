@@ -1,125 +1,92 @@
-/* ListEndpoints collects the URLs at which clients reach the nodes of all regions that share the
- * identities. Each node knows only its own URL, so the first node asks the other nodes of its
- * region, and one node of every other region, which asks the nodes of that region.
- * ListMachineEndpoints gives an enrolled machine the same list. */
+/* ListEndpoints reports how clients reach the deployment: the public URLs, the authorities, and the
+ * URLs of the nodes in all regions that share the identities. ListMachineEndpoints gives an
+ * enrolled machine the same answer. */
 #include "api/admin/admin.h"
+#include "api/admin/node_survey.h"
 #include "api/rolesanywhere/machine_trust.h"
-#include "base/node_id.h"
-#include "replication/identities/directory_news.h"
 
-enum { NODE_MS = 2000, REGION_MS = 2 * NODE_MS, LIST_MAX = 64 * 1024 };
+#define IN_MACHINE(X) X(STR, arn, "machineArn", F_REQ, 1, MACHINE_ARN_MAX, &sts_text_rule)
+#define LIST_IN(X)    IN_HOW(X, F_NONE)
+#define IN(X)         IN_MACHINE(X) LIST_IN(X)
+OP_IN(IN)
+OP_IN_SUBSET(list, LIST_IN)
 
-/* "endpoints" has entries of the form REGION=URL, and "missing" names the nodes and regions that
- * did not answer. Commas separate the entries of both lists. */
-#define OUT(X) OUT_MEMBER(X, STR, endpoints) OUT_MEMBER(X, STR, missing)
+/* "endpoints" has entries of the form REGION=URL. docs/reference/endpoint.md describes the rest. */
+#define LIST_OUT(X)                                                                                \
+    OUT_MEMBER(X, STR, endpoints)                                                                  \
+    OUT_MEMBER(X, STR, missing)                                                                    \
+    OUT_MEMBER(X, STR, public_urls)                                                                \
+    OUT_MEMBER(X, STR, moves)                                                                      \
+    X(STR, authorities, "authorities", F_UNTOLD, 0, SHAPE_NO_MAX, NULL)                            \
+    OUT_MEMBER(X, STR, stored_authorities) OUT_MEMBER(X, STR, digest)
+#define OUT(X)                                                                                     \
+    LIST_OUT(X) OUT_MEMBER(X, STR, reported_endpoints) OUT_MEMBER(X, STR, reported_authorities)
 OP_OUT(OUT)
-
-struct survey {
-    struct peer_call *calls[2 * LIMIT_PEERS];
-    size_t n;
-};
-
-static void add_entries(struct buf *list, const char *entries) {
-    if (entries[0] != '\0') {
-        buf_printf(list, "%s%s", list->len > 0 ? "," : "", entries);
-    }
-}
-
-static void add_response(const struct peer_call *call, char *room, struct buf *endpoints,
-                         struct buf *missing) {
-    char id[NODE_ID_TEXT + 1];
-
-    if (call->code != OK || call->status != 200 ||
-        !admin_text_read(&call->response, "endpoints", room, LIST_MAX)) {
-        add_entries(missing, call->region);
-        if (call->node != 0) {
-            buf_printf(missing, " node %s", node_id_text(call->node, id));
-        }
-        return;
-    }
-    add_entries(endpoints, room);
-    if (admin_text_read(&call->response, "missing", room, LIST_MAX)) {
-        add_entries(missing, room);
-    }
-}
+OP_OUT_SUBSET(listed, LIST_OUT)
 
 static enum errc collect(struct task *task) {
-    const struct survey *survey = task->work;
-    const char *url = task->service->api_url;
-    char *room = arena_alloc(task->arena, LIST_MAX);
     struct out *out = task->out;
-    struct buf endpoints, missing;
+    struct public_report report;
 
-    if (room == NULL) {
+    endpoint_board_read_report(task->service->endpoint, &report);
+    const char *own =
+        report.node_url[0] != '\0'
+            ? arena_printf(task->arena, "%s=%s", task->service->region, report.node_url)
+            : "";
+
+    return own != NULL ? node_survey_join(task, task->work, "endpoints", own, &out->endpoints,
+                                          &out->missing)
+                       : ERR_NO_MEMORY;
+}
+
+static const char *unless_empty(const char *text) {
+    return text[0] != '\0' ? text : NULL;
+}
+
+static enum errc add_public(struct task *task) {
+    const struct public_endpoint *endpoint = admin_public_endpoint(task);
+    struct out *out = task->out;
+
+    if (endpoint == NULL) {
         return ERR_NO_MEMORY;
     }
-    buf_init(&endpoints, LIST_MAX);
-    buf_init(&missing, LIST_MAX);
-    if (url != NULL) {
-        buf_printf(&endpoints, "%s=%s", task->service->region, url);
-    }
-    for (size_t i = 0; i < survey->n; i++) {
-        add_response(survey->calls[i], room, &endpoints, &missing);
-    }
-    out->endpoints = task_keep_text(task, &endpoints);
-    out->missing = task_keep_text(task, &missing);
-    return out->endpoints != NULL && out->missing != NULL ? OK : ERR_NO_MEMORY;
-}
-
-static void add_call(struct task *task, const char *region, uint64_t node) {
-    struct survey *survey = task->work;
-    const struct task_call spec = {.region = region,
-                                   .node = node,
-                                   .op = &op_admin_list_endpoints,
-                                   .timeout_ms = region != NULL ? REGION_MS : NODE_MS};
-
-    if (survey->n < ARRAY_LEN(survey->calls)) {
-        survey->calls[survey->n++] = task_call_new(task, &spec);
-    }
-}
-
-static void add_regions(struct task *task) {
-    const struct service *service = task->service;
-    char after[LIMIT_REGION_NAME + 1] = "";
-    char next[LIMIT_REGION_NAME + 1];
-
-    for (peer_regions_next(service->regions, after, next); next[0] != '\0';
-         peer_regions_next(service->regions, after, next)) {
-        if (directory_is_shared_with(service->regions, service->region, next)) {
-            add_call(task, next, 0);
-        }
-        memcpy(after, next, sizeof(after));
-    }
+    out->public_urls = unless_empty(endpoint->current_urls);
+    out->moves = unless_empty(endpoint->moves);
+    out->authorities = unless_empty(endpoint->authorities);
+    out->stored_authorities = unless_empty(endpoint->stored_ids);
+    /* The board has no digest until the node knows the stored settings. */
+    out->digest = task->service->endpoint != NULL && task->service->endpoint->digest != 0
+                      ? endpoint->digest
+                      : NULL;
+    return OK;
 }
 
 static enum errc list_endpoints(struct task *task) {
-    const bool shares = task->service->identity_home != NULL;
-    struct survey *survey = task_work_new(task, sizeof(*survey), NULL);
-    const struct node_status *status = task_status(task);
+    const char *how = ((const struct in *)task->in)->how;
+    const bool is_asked_by_node = (task->via & FOR_PEERS) != 0;
+    struct node_survey *survey = task_work_new(task, sizeof(*survey), NULL);
+    enum errc code =
+        survey != NULL ? admin_check_how(task, how != NULL ? how : "", "here") : ERR_NO_MEMORY;
 
-    if (survey == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    if (task->via == VIA_PEER && !shares) {
+    if (task->via == VIA_PEER && task->service->identity_home == NULL) {
         *(struct out *)task->out = (struct out){.endpoints = "", .missing = ""};
         return OK;
     }
-    for (size_t i = 0; task->via != VIA_NODE && i < status->n_members; i++) {
-        if (!status->members[i].is_self) {
-            add_call(task, NULL, status->members[i].id);
-        }
+    code = code == OK && !is_asked_by_node ? add_public(task) : code;
+    if (code != OK) {
+        return code;
     }
-    if (shares && (task->via & (VIA_NODE | VIA_PEER)) == 0) {
-        add_regions(task);
-    }
-    return survey->n > 0 ? task_call_all(task, survey->calls, survey->n, collect) : collect(task);
+    return how != NULL && admin_how_has(how, "here")
+               ? collect(task)
+               : node_survey_ask(task, survey, task->via, &op_admin_list_endpoints, NULL, collect);
 }
 
 const struct op op_admin_list_endpoints = {
     ADMIN_OP(READ, "ListEndpoints", "POST /v1/endpoints", FOR_ADMINISTRATORS | VIA_PEER),
-    .summary = "List the API's URLs of all nodes, in the regions that share the identities",
-    .in = &op_nothing_shape,
-    .out = &out_shape,
+    .summary = "List the public URLs, the clients' authorities, and the API's URLs of all nodes in "
+               "the regions that share the identities. If `how` is `here`, no other node is asked",
+    .in = &list_shape,
+    .out = &listed_shape,
     .admin.site = RUNS_HERE,
     .admin.skips_barrier = true,
     .admin.run = list_endpoints,
@@ -127,19 +94,30 @@ const struct op op_admin_list_endpoints = {
 
 /* --- ListMachineEndpoints --- */
 
-#define IN(X) X(STR, arn, "machineArn", F_REQ, 1, MACHINE_ARN_MAX, &sts_text_rule)
-OP_IN(IN)
-
 static enum errc admit_machine(struct op_context *context, const void *in, void *out) {
     Redoubt__DirectoryEntry *entry = NULL;
 
     return machine_authenticate(context, NULL, ((const struct in *)in)->arn, &entry);
 }
 
+/* The machine's last report is in the answer, so that the machine repeats only a lost one. */
+static enum errc list_for_machine(struct task *task) {
+    Redoubt__DirectoryEntry *entry = NULL;
+    struct out *out = task->out;
+    const enum errc code =
+        machine_entry_read(task->context, NULL, ((const struct in *)task->in)->arn, &entry);
+
+    if (code == OK && entry != NULL) {
+        out->reported_endpoints = entry->machine->endpoints;
+        out->reported_authorities = entry->machine->authorities;
+    }
+    return code == OK ? list_endpoints(task) : code;
+}
+
 /* This task is not an administrative operation, so it also works while those are switched off. */
 const struct op op_rolesanywhere_list_machine_endpoints = {
     OP_NAMED(rolesanywhere, "ListMachineEndpoints"),
-    .summary = "List the URLs of all nodes for an enrolled machine (not in AWS)",
+    .summary = "List the URLs and the authorities for an enrolled machine (not in AWS)",
     .rest.route = "POST /machines/endpoints",
     .class = OP_READ,
     .is_unsigned = true,
@@ -150,5 +128,5 @@ const struct op op_rolesanywhere_list_machine_endpoints = {
     .read = admit_machine,
     .admin.route = "POST /machines/endpoints",
     .admin.site = RUNS_HERE,
-    .admin.run = list_endpoints,
+    .admin.run = list_for_machine,
 };

@@ -2,8 +2,10 @@
  * the invitation's secret, and sends only its digest. */
 #include "api/access/authorize.h"
 #include "api/admin/admin.h"
+#include "api/admin/node_survey.h"
 #include "api/iam/apply/identity_steps.h"
 #include "api/identity_home.h"
+#include "api/machine_lag.h"
 #include "api/rolesanywhere/machine_trust.h"
 #include "base/bytes.h"
 #include "base/log.h"
@@ -43,6 +45,9 @@ OP_IN_SUBSET(page, LIST_IN)
     OUT_MEMBER(X, STR, arn)                                                                        \
     OUT_MEMBER(X, STR, role)                                                                       \
     OUT_MEMBER(X, STR, state)                                                                      \
+    OUT_MEMBER(X, STR, endpoint_state)                                                             \
+    OUT_MEMBER(X, STR, endpoints)                                                                  \
+    OUT_MEMBER(X, STR, authorities)                                                                \
     OUT_MEMBER(X, STR, address)                                                                    \
     OUT_MEMBER(X, INT, invited_ms)                                                                 \
     OUT_MEMBER(X, INT, enrolled_ms) OUT_MEMBER(X, INT, renewed_ms) OUT_MEMBER(X, INT, expires_ms)
@@ -92,6 +97,8 @@ static enum errc describe(struct op_context *context, const Redoubt__Machine *ma
                          .role = machine->role,
                          .state = state_of(machine, has_role, context->now_ms >= expires_ms),
                          .address = machine->address,
+                         .endpoints = machine->endpoints,
+                         .authorities = machine->authorities,
                          .invited_ms = op_int(machine->invited_ms),
                          .enrolled_ms = {machine->has_enrolled_ms != 0, machine->enrolled_ms},
                          .renewed_ms = {machine->has_renewed_ms != 0, machine->renewed_ms},
@@ -346,6 +353,7 @@ const struct op op_admin_revoke_machine = {
 
 struct listing {
     struct task *task;
+    const struct public_endpoint *endpoint;
     const char *last; /* the name of the last entry in the list */
     enum errc code;
 };
@@ -364,14 +372,15 @@ static bool list_entry(void *arg, const char *name, const Redoubt__DirectoryEntr
 
     listing->last = arena_strdup(context->arena, name);
     listing->code =
-        copy != NULL ? describe(context, copy->machine, &rows[out->machines.n++]) : ERR_NO_MEMORY;
+        copy != NULL ? describe(context, copy->machine, &rows[out->machines.n]) : ERR_NO_MEMORY;
+    rows[out->machines.n++].endpoint_state = machine_lag_of(listing->endpoint, entry->machine);
     return listing->code == OK;
 }
 
 static enum errc list_machines(struct task *task) {
     const struct in *in = task->in;
     struct out *out = task->out;
-    struct listing listing = {.task = task};
+    struct listing listing = {.task = task, .endpoint = admin_public_endpoint(task)};
     struct directory_name prefix = {.text = "machine/"};
 
     if (in->account[0] != '\0' && (!account_is_valid(in->account) ||
@@ -382,7 +391,9 @@ static enum errc list_machines(struct task *task) {
                                  strncmp(in->after, prefix.text, strlen(prefix.text)) != 0)) {
         return admin_bad_cursor(task);
     }
-    enum errc code = admin_list_new(task, &out->machines, &part_shape, PAGE_ROWS);
+    enum errc code = listing.endpoint != NULL
+                         ? admin_list_new(task, &out->machines, &part_shape, PAGE_ROWS)
+                         : ERR_NO_MEMORY;
 
     if (code == OK) {
         code = view_each_directory_entry(task->view, prefix.text, in->after, list_entry, &listing);

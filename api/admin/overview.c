@@ -154,11 +154,11 @@ static void read_self(const struct service *service, const struct node_status *s
     if (gethostname(ret->host, sizeof(ret->host) - 1) != 0) {
         ret->host[0] = '\0';
     }
-    if (service->api_url != NULL && strlen(service->api_url) < sizeof(ret->url)) {
-        (void)snprintf(ret->url, sizeof(ret->url), "%s", service->api_url);
-    }
     read_certificates(service->telemetry, ret);
     overview_node_checks_read(service, status, &ret->checks);
+    if (strlen(ret->checks.endpoint.node_url) < sizeof(ret->url)) {
+        memcpy(ret->url, ret->checks.endpoint.node_url, sizeof(ret->url));
+    }
 }
 
 /* The reply has the members of both struct overview_node and struct overview_node_samples. */

@@ -1,5 +1,6 @@
 /* Lists and changes the settings that the directory stores for many nodes (docs/settings.md). */
 #include "api/admin/admin.h"
+#include "api/admin/endpoint_guard.h"
 #include "api/admin/groups/group_admission.h"
 #include "api/iam/iam_directory.h"
 #include "api/shared_settings.h"
@@ -82,6 +83,8 @@ struct revision {
     Redoubt__Settings settings;
     Redoubt__Tag pairs[VALUES_MAX], *values[VALUES_MAX];
     char authority[65];
+    struct iam_change *change;
+    struct endpoint_guard guard;
 };
 
 static void note_change(struct task *task, const char *name, const char *former,
@@ -221,13 +224,15 @@ static enum errc changed(struct task *task) {
     return OK;
 }
 
-static enum errc propose(struct task *task, struct iam_change *change,
-                         const Redoubt__DirectoryEntry *former, struct revision *next) {
+static enum errc propose(struct task *task) {
     const struct in *in = task->in;
+    struct revision *next = task->work;
+    struct iam_change *change = next->change;
+    const Redoubt__DirectoryEntry *former = next->guard.former;
     struct out *out = task->out;
     struct op_command command = {.message = NULL};
     const bool is_dry = admin_how_has(in->how, "dry-run");
-    enum errc code = former == NULL && out->changes.n > 0 ? check_new_scope(task, in->scope) : OK;
+    enum errc code = endpoint_guard_finish(task, &next->guard);
 
     out->done = op_bool(!is_dry && out->changes.n == 0);
     if (code == OK && out->changes.n > 0) {
@@ -279,7 +284,16 @@ static enum errc change_settings(struct task *task) {
     }
     code = code == OK ? revise(task, former, document, next) : code;
     code = code == OK ? check_values(task, &next->entry) : code;
-    return code == OK ? propose(task, change, former, next) : code;
+    if (code == OK && former == NULL && ((struct out *)task->out)->changes.n > 0) {
+        code = check_new_scope(task, in->scope);
+    }
+    next->change = change;
+    next->guard =
+        (struct endpoint_guard){.former = former,
+                                .next = &next->entry,
+                                .accepts_lockout = admin_how_has(in->how, HOW_ACCEPT_LOCKOUT),
+                                .then = propose};
+    return code == OK ? endpoint_guard_begin(task, &next->guard) : code;
 }
 
 static enum errc check_change(struct task *task) {
@@ -290,7 +304,7 @@ static enum errc check_change(struct task *task) {
                        "\"scope\" must be " SETTINGS_OF_ALL ", or the name of a region.");
     }
     const enum errc code = task->service->check_setting != NULL
-                               ? admin_check_how(task, in->how, "dry-run prune")
+                               ? admin_check_how(task, in->how, "dry-run prune " HOW_ACCEPT_LOCKOUT)
                                : ERR_UNAVAILABLE;
 
     if (code != OK) {

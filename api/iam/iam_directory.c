@@ -170,6 +170,10 @@ static enum errc check_level(struct op_context *context, const struct iam_change
     return require_level(context, directory_change_level(&change->message), makes_one(change));
 }
 
+enum errc iam_require_level(struct op_context *context, unsigned level) {
+    return require_level(context, level, true);
+}
+
 enum errc iam_check_policy_known(struct op_context *context, const char *arn) {
     const struct aws_policy *policy = aws_policy_find(arn);
 

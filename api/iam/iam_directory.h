@@ -42,6 +42,8 @@ MUSTCHECK enum errc iam_propose(struct op_context *context, struct iam_change *c
  * built-in policy refuses every request of whoever has it, so the result is ERR_UNAVAILABLE while a
  * region may still have such nodes. */
 MUSTCHECK enum errc iam_check_policy_known(struct op_context *context, const char *arn);
+/* Returns ERR_UNAVAILABLE while any region is below `level`. */
+MUSTCHECK enum errc iam_require_level(struct op_context *context, unsigned level);
 
 /* --- names --- */
 

@@ -154,6 +154,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/audit/events", PEER_TRUSTED, .op = &op_admin_lookup_events},
     {"POST", "/v1/console/redeem", PEER_TRUSTED, .op = &op_admin_redeem_console_link},
     {"POST", "/v1/endpoints", PEER_TRUSTED, .op = &op_admin_list_endpoints},
+    {"POST", "/v1/endpoints/check", PEER_TRUSTED, .op = &op_admin_check_node_certificates},
     {"POST", INTRODUCE_PATH, PEER_TRUSTED | PEER_TO_WITNESS | PEER_SUCCESSOR,
      .op = &op_admin_introduce_region},
     {"POST", "/v1/groups/list", PEER_TRUSTED, .op = &op_admin_list_failover_groups},

@@ -7,8 +7,12 @@
 #include "api/rolesanywhere/machine_trust.h"
 #include "base/iso_time.h"
 #include "crypto/pki/pki_issue.h"
+#include "crypto/tls/tls_authorities.h"
+#include "model/levels.h"
+#include "net/public_urls.h"
 #include "storage/directory_seal.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -16,19 +20,29 @@ enum {
     /* A machine's reports are at least this far apart, because each one changes the directory in
      * every region. Certificates with a shorter lifetime may report more often. */
     REPORT_PAUSE_MS = 60 * 1000,
+    FILES_PAUSE_MS = 10 * 1000, /* between reports on its files, unless the settings have changed */
 };
 
 #define REPORT_IN(X) X(STR, arn, "machineArn", F_REQ, 1, MACHINE_ARN_MAX, &sts_text_rule)
 #define RENEW_IN(X)                                                                                \
     REPORT_IN(X) X(BLOB, public_key, "publicKey", F_REQ, 1, PKI_PUBLIC_KEY_MAX, NULL)
-#define IN(X) RENEW_IN(X) X(BLOB, ticket, "ticket", F_REQ, MACHINE_TICKET, MACHINE_TICKET, NULL)
+#define ENROL_IN(X)                                                                                \
+    RENEW_IN(X) X(BLOB, ticket, "ticket", F_REQ, MACHINE_TICKET, MACHINE_TICKET, NULL)
+#define FILES(X)                                                                                   \
+    X(STR, endpoints, "endpoints", F_REQ, 0, MACHINE_URLS, NULL)                                   \
+    X(STR, authorities, "authorities", F_REQ, 0, AUTHORITY_IDS, NULL)                              \
+    X(STR, digest, "digest", F_REQ, 0, ENDPOINT_DIGEST, NULL)
+#define FILES_IN(X) REPORT_IN(X) FILES(X)
+#define IN(X)       ENROL_IN(X) FILES(X)
 
 #define OUT(X)                                                                                     \
     X(STR, certificate, "certificate", F_UNTOLD, 0, SHAPE_NO_MAX, NULL)                            \
     OP_PLAIN(X, STR, serial, "serialNumber")                                                       \
     OP_PLAIN(X, STR, role_arn, "roleArn")
 
-OP_IN(IN)
+DECLARE_SHAPE_STRUCT(in, IN)
+OP_IN_SUBSET(enrol, ENROL_IN)
+OP_IN_SUBSET(files, FILES_IN)
 OP_IN_SUBSET(renew, RENEW_IN)
 OP_IN_SUBSET(report, REPORT_IN)
 OP_OUT(OUT)
@@ -158,7 +172,7 @@ const struct op op_rolesanywhere_enrol_machine = {
     MACHINE_OP("EnrolMachine", "POST /machines/enrol"),
     .summary = "Exchange a machine's invitation for its first certificate (not in AWS)",
     .class = OP_WRITE,
-    .in = &in_shape,
+    .in = &enrol_shape,
     .out = &out_shape,
     .prepare = enrol,
     .reply = reply,
@@ -220,4 +234,61 @@ const struct op op_rolesanywhere_report_machine_renewal = {
     .class = OP_WRITE,
     .in = &report_shape,
     .prepare = report,
+};
+
+/* --- ReportMachineEndpoints --- */
+
+static bool is_list(const char *text) {
+    for (; *text != '\0'; text++) {
+        if (*text <= ' ' || *text > '~') {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum errc report_files(struct op_context *context, const void *in_any,
+                              struct op_command *ret) {
+    const struct in *in = in_any;
+    struct iam_change *change = iam_change_new(context);
+    Redoubt__DirectoryEntry *entry = NULL;
+
+    if (change == NULL) {
+        return op_no_memory(context);
+    }
+    enum errc code = machine_authenticate(context, change, in->arn, &entry);
+
+    code = code == OK ? iam_require_level(context, LEVEL_OF_PUBLIC_ENDPOINT) : code;
+    if (code != OK) {
+        return code;
+    }
+    Redoubt__Machine *machine = entry->machine;
+    const bool is_recent =
+        machine->has_reported_ms && llabs(context->now_ms - machine->reported_ms) < FILES_PAUSE_MS;
+
+    if (!is_list(in->endpoints) || !is_list(in->authorities) || !is_list(in->digest)) {
+        return err_set(context->err, ERR_VALIDATION,
+                       "The lists must have only printable ASCII characters, and no spaces.");
+    }
+    if (is_recent && machine->endpoint_digest != NULL &&
+        strcmp(machine->endpoint_digest, in->digest) == 0) {
+        return err_set(context->err, ERR_THROTTLING,
+                       "The machine has just reported its endpoints. Try again in %d seconds.",
+                       FILES_PAUSE_MS / 1000);
+    }
+    machine->endpoints = op_lend(in->endpoints);
+    machine->authorities = op_lend(in->authorities);
+    machine->endpoint_digest = op_lend(in->digest);
+    machine->has_reported_ms = true;
+    machine->reported_ms = context->now_ms;
+    iam_put(change, entry);
+    return iam_propose(context, change, NULL, ret);
+}
+
+const struct op op_rolesanywhere_report_machine_endpoints = {
+    MACHINE_OP("ReportMachineEndpoints", "POST /machines/endpoints/report"),
+    .summary = "Record which URLs and authorities a machine has (not in AWS)",
+    .class = OP_WRITE,
+    .in = &files_shape,
+    .prepare = report_files,
 };

@@ -1,7 +1,9 @@
 #include "api/serving/health.h"
 
+#include "api/public_endpoint.h"
 #include "model/json_text.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 enum { HEALTH_MAX = 1024 };
@@ -28,10 +30,10 @@ void health_write(struct buf *out, bool is_ready, const char *region, const char
 }
 
 /* The status is the answer to every method; the server itself leaves out the body for HEAD. */
-static void answer(struct exchange *exchange, int status, const char *type, const void *body,
-                   size_t len) {
+static void answer(struct exchange *exchange, int status, const char *type, const char *headers,
+                   const void *body, size_t len) {
     const struct http_response full = {
-        .status = status, .content_type = type, .body = body, .body_len = len};
+        .status = status, .content_type = type, .headers = headers, .body = body, .body_len = len};
     const struct http_response bare = {.status = status,
                                        .headers = "Allow: GET, HEAD, OPTIONS\r\n"};
 
@@ -39,32 +41,34 @@ static void answer(struct exchange *exchange, int status, const char *type, cons
 }
 
 static void answer_text(struct exchange *exchange, int status, const char *text) {
-    answer(exchange, status, "text/plain", text, strlen(text));
+    answer(exchange, status, "text/plain", NULL, text, strlen(text));
 }
 
 static void answer_health(struct exchange *exchange, const struct service *service,
                           const char *role, bool is_ready) {
+    const uint64_t digest = service->endpoint != NULL ? atomic_load(&service->endpoint->digest) : 0;
+    char header[sizeof(ENDPOINT_DIGEST_HEADER ": \r\n") + ENDPOINT_DIGEST];
     struct buf body;
 
+    (void)snprintf(header, sizeof(header), ENDPOINT_DIGEST_HEADER ": %016" PRIx64 "\r\n", digest);
     buf_init(&body, HEALTH_MAX);
     health_write(&body, is_ready, service->region, role);
-    answer(exchange, is_ready ? 200 : 503, "application/json", body.data, body.len);
+    answer(exchange, is_ready ? 200 : 503, "application/json", digest != 0 ? header : NULL,
+           body.data, body.len);
     buf_fini(&body);
 }
 
-/* Accepts "current" and "current=VALUE" anywhere in the query, because some balancers need a value.
- */
-static bool asks_current(const struct http_request *request) {
+/* Accepts NAME and NAME=VALUE anywhere in the query, because some balancers need a value. */
+static bool has_parameter(const struct http_request *request, const char *name) {
     const char *end = request->target + request->target_len;
-    const size_t len = strlen("current");
+    const size_t len = strlen(name);
 
     for (const char *at = request->target + request->path_len;
          at != NULL && end - at > (ptrdiff_t)len;
          at = memchr(at + 1, '&', (size_t)(end - at - 1))) {
         const char *after = at + 1 + len;
 
-        if (memcmp(at + 1, "current", len) == 0 &&
-            (after == end || *after == '=' || *after == '&')) {
+        if (memcmp(at + 1, name, len) == 0 && (after == end || *after == '=' || *after == '&')) {
             return true;
         }
     }
@@ -82,7 +86,7 @@ static void answer_probe(struct exchange *exchange, const struct service *servic
                                                 : serving_verdict(service, &status, FAILS_READY);
     const char *word = asks_live ? "stuck\n" : "not ready\n";
 
-    if (obstacle == NULL && !asks_live && asks_current(exchange_request(exchange))) {
+    if (obstacle == NULL && !asks_live && has_parameter(exchange_request(exchange), "current")) {
         obstacle = serving_verdict(service, &status, FAILS_CURRENT);
         word = "not current\n";
     }
@@ -101,6 +105,10 @@ bool health_handle(struct exchange *exchange, const struct service *service, boo
     if (!health_path_is(request, "/livez") && !health_path_is(request, "/readyz") &&
         !health_path_is(request, "/health")) {
         return false;
+    }
+    if (service->endpoint != NULL && !is_detailed &&
+        (exchange_is_balanced(exchange) || has_parameter(request, URL_PROBE_PARAMETER))) {
+        service->endpoint->reached_ms = world_mono_ms(service->world);
     }
     answer_probe(exchange, service, is_detailed);
     return true;

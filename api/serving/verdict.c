@@ -73,6 +73,10 @@ const struct obstacle *serving_find(const struct service *service, const struct 
     return first_of(reasons & wanted);
 }
 
+const char *serving_sentence(enum serving_reason reason) {
+    return obstacles[reason].sentence;
+}
+
 const char *serving_not_ready(const struct service *service, const struct node_status *status) {
     return sentence_of(serving_verdict(service, status, FAILS_READY));
 }

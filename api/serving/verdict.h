@@ -65,6 +65,7 @@ const struct obstacle *serving_find(const struct service *service, const struct 
 #define serving_verdict(service, status, effects)                                                  \
     serving_find(service, status, serving_reasons_with(effects))
 
+const char *serving_sentence(enum serving_reason reason);
 /* Returns the sentence for /readyz, or NULL if the node is ready. */
 const char *serving_not_ready(const struct service *service, const struct node_status *status);
 /* Returns that sentence for a node of a former release, which reports only its status. */

@@ -19,6 +19,27 @@ static const struct json_member settings_members[] = {
 static const struct json_struct settings_json = JSON_STRUCT(settings_members);
 #undef SELF
 
+#define SELF struct public_report
+static const struct json_member endpoint_members[] = {
+    {"reported", MEMBER_FLAG, AT(is_there)},
+    {"public_urls", MEMBER_TEXT, AT(urls)},
+    {"for_region", MEMBER_FLAG, AT(is_for_region)},
+    {"stored_authorities", MEMBER_TEXT, AT(stored_ids)},
+    {"authority", MEMBER_TEXT, AT(authority)},
+    {"refusal", MEMBER_TEXT, AT(refusal)},
+    {"tls", MEMBER_FLAG, AT(has_tls)},
+    {"own_certificate", MEMBER_FLAG, AT(is_own)},
+    {"behind_proxy", MEMBER_FLAG, AT(is_behind_proxy)},
+    {"balancer", MEMBER_FLAG, AT(has_balancer)},
+    {"needs_client_certificate", MEMBER_FLAG, AT(needs_client_certificate)},
+    {"probed", MEMBER_FLAG, AT(probe.is_known)},
+    {"failing_url", MEMBER_TEXT, AT(probe.failing_url)},
+    {"error", MEMBER_TEXT, AT(probe.error)},
+    {"unreached", MEMBER_FLAG, AT(probe.is_unreached)},
+};
+static const struct json_struct endpoint_json = JSON_STRUCT(endpoint_members);
+#undef SELF
+
 #define SELF struct overview_node_checks
 static const struct json_member node_checks_members[] = {
     {"reported", MEMBER_FLAG, AT(is_there)},
@@ -54,6 +75,7 @@ static const struct json_member node_checks_members[] = {
     {"copy_address", MEMBER_TEXT, AT(copy_address)},
     {"generation", MEMBER_POSITIVE, AT(generation)},
     {"ca_key", MEMBER_FLAG, AT(has_ca_key)},
+    {"endpoint", MEMBER_STRUCT, AT(endpoint), HAS(endpoint.is_there), .of = &endpoint_json},
 };
 static const struct json_struct node_checks_json = JSON_STRUCT(node_checks_members);
 #undef SELF
@@ -128,6 +150,7 @@ static const struct json_member checks_members[] = {
     {"affected_callers", MEMBER_TEXT, AT(affected.names)},
     {"affecting_group", MEMBER_TEXT, AT(affected.group)},
     {"affecting_whole_account", MEMBER_FLAG, AT(affected.has_whole_account)},
+    {"machines_outdated", MEMBER_POSITIVE, AT(lagging_machines)},
     {"locked_names", MEMBER_TEXT, AT(locked_names)},
     {"overdue_known", MEMBER_BOOL, AT(is_overdue_known)},
     {"compares", MEMBER_BOOL, AT(compares)},

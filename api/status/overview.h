@@ -4,6 +4,7 @@
 #define API_STATUS_OVERVIEW_H
 
 #include "api/protocol/cure.h"
+#include "api/public_endpoint.h"
 #include "api/serving/verdict.h"
 #include "api/shared_settings.h"
 #include "api/status/failover_callers.h"
@@ -62,6 +63,7 @@ struct overview_node_checks {
     char copy_address[64]; /* a clone of the node has lately stopped itself there */
     uint64_t generation;
     bool has_ca_key;
+    struct public_report endpoint;
 };
 
 /* The disk, certificate and version fields are valid only if `answers` is set. */
@@ -112,6 +114,7 @@ struct overview_checks {
     uint64_t misdated, unguarded;
     char unguarded_group[LIMIT_GROUP_NAME + 1];
     struct failover_callers affected;
+    uint64_t lagging_machines; /* they lack a new URL or authority */
     struct region_risks risks;
     uint64_t keys_locked, keys_partly_locked;
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */

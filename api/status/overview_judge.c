@@ -264,7 +264,8 @@ static void judge_node_checks(struct judge *judge, const struct overview_node *n
                    "Check its peer port. If it runs an older release, upgrade it.");
         }
     }
-    if (checks->not_ready[0] != '\0' && !is_failure_explained(judge, node)) {
+    if (checks->not_ready[0] != '\0' && checks->endpoint.refusal[0] == '\0' &&
+        !is_failure_explained(judge, node)) {
         REPORT(judge, PROBLEM_NODE_NOT_READY, "The node is not ready: %s", checks->not_ready);
         ADVISE(judge, WAIT, "If this lasts, read the node's log.");
     }
@@ -407,6 +408,7 @@ static void judge_node(struct judge *judge, const struct overview_node *node) {
     judge_certificate(judge, node);
     judge_node_checks(judge, node);
     judge_settings(judge, &node->checks.settings);
+    judge_node_endpoint(judge, node);
     /* If the leader fails too, the target is the cause, and judge_backup reports it. */
     if (node->checks.is_backup_target_unusable && judge->region->checks.is_backup_known &&
         !judge->region->backup.is_failing) {
@@ -725,6 +727,7 @@ enum errc overview_judge(struct overview *overview) {
         judge_secrets(&judge);
         judge_leftovers(&judge);
     }
+    judge_endpoint(&judge);
     store_draft(&judge);
     judge_summarize(overview);
     return judge.lacks_memory ? ERR_NO_MEMORY : OK;

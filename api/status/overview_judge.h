@@ -137,6 +137,10 @@ void judge_backup(struct judge *judge);
 void judge_losses(struct judge *judge);
 /* `own` is the report of the node that is being evaluated. */
 void judge_settings(struct judge *judge, const struct settings_report *own);
+/* Evaluates one node's part in the public endpoint. */
+void judge_node_endpoint(struct judge *judge, const struct overview_node *node);
+/* Evaluates the public endpoint as a whole. Call it once, after all regions. */
+void judge_endpoint(struct judge *judge);
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);
 /* Fills in `summary`, after all problems have been found. */

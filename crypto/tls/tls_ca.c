@@ -180,16 +180,20 @@ bool tls_host_is_valid(const char *host, size_t len) {
            !has_suffix(host, len, TLS_SITE_SUFFIX);
 }
 
-bool tls_cert_has_host(const char *cert_path, const char *host) {
-    AUTO(free_cert) X509 *cert = NULL;
+bool tls_covers_host(X509 *cert, const char *host, unsigned flags) {
     char address[INET6_ADDRSTRLEN];
-    const bool has =
-        tls_pem_read_cert(cert_path, &cert, NULL) == OK &&
-        (read_address(host, strlen(host), address) ? X509_check_ip_asc(cert, address, 0)
-                                                   : X509_check_host(cert, host, 0, 0, NULL)) == 1;
+    const bool has = cert != NULL && (read_address(host, strlen(host), address)
+                                          ? X509_check_ip_asc(cert, address, 0)
+                                          : X509_check_host(cert, host, 0, flags, NULL)) == 1;
 
     ERR_clear_error();
     return has;
+}
+
+bool tls_cert_has_host(const char *cert_path, const char *host) {
+    AUTO(free_cert) X509 *cert = NULL;
+
+    return tls_pem_read_cert(cert_path, &cert, NULL) == OK && tls_covers_host(cert, host, 0);
 }
 
 /* --- certificates of the authority --- */

@@ -109,21 +109,27 @@ bool tls_hosts_cover(const char *list, const char *others) {
     return true;
 }
 
+bool tls_hosts_append(char *list, size_t size, const char *host, size_t len) {
+    const size_t used = strlen(list);
+
+    if (tls_hosts_have(list, host, len)) {
+        return true;
+    }
+    if (used + 1 + len >= size) {
+        return false;
+    }
+    (void)snprintf(list + used, size - used, "%s%.*s", used > 0 ? "," : "", (int)len, host);
+    return true;
+}
+
 bool tls_hosts_add(char list[TLS_HOSTS_MAX + 1], const char *others) {
     const char *host;
     size_t len;
 
     while (tls_hosts_next(&others, &host, &len)) {
-        const size_t used = strlen(list);
-
-        if (tls_hosts_have(list, host, len)) {
-            continue;
-        }
-        if (used + 1 + len > TLS_HOSTS_MAX) {
+        if (!tls_hosts_append(list, TLS_HOSTS_MAX + 1, host, len)) {
             return false;
         }
-        (void)snprintf(list + used, TLS_HOSTS_MAX + 1 - used, "%s%.*s", used > 0 ? "," : "",
-                       (int)len, host);
     }
     return true;
 }

@@ -16,6 +16,8 @@ bool tls_hosts_next(const char **list, const char **ret_host, size_t *ret_len);
 bool tls_hosts_have(const char *list, const char *host, size_t len);
 /* Returns true if `list` has all hosts of `others`. */
 bool tls_hosts_cover(const char *list, const char *others);
+/* Appends one word, unless `list` has it. Returns false if the word does not fit. */
+bool tls_hosts_append(char *list, size_t size, const char *host, size_t len);
 /* Appends the hosts of `others` that `list` lacks. Returns false if they do not fit. */
 bool tls_hosts_add(char list[TLS_HOSTS_MAX + 1], const char *others);
 

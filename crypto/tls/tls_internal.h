@@ -31,6 +31,9 @@ const char *tls_chain_fault(const uint8_t *body, size_t len, bool is_tls_1_3);
 
 /* Works like tls_hosts_each. `cert` may be NULL. */
 void tls_hosts_of(const X509 *cert, void (*visit)(void *arg, const char *host), void *arg);
+/* Returns true if the certificate is valid for the host. `cert` may be NULL. `flags` are those of
+ * X509_check_host. */
+bool tls_covers_host(X509 *cert, const char *host, unsigned flags);
 /* Creates a key, and writes a signing request for it as PEM. Returns the owned key, or NULL. */
 EVP_PKEY *tls_request_make(BIO *out);
 

@@ -92,6 +92,7 @@ static enum errc attempt_post(void *arg, const struct endpoint_attempt *attempt,
         .networks = HTTP_ANY_NETWORK,
         .ca = route->ca,
         .tls = route->tls,
+        .connections = route->connections,
         .timeout_ms = attempt->timeout_ms,
         .is_cancelled = route->is_cancelled};
     enum errc code = call.url != NULL ? OK : err_default(err, ERR_NO_MEMORY);
@@ -147,7 +148,7 @@ json_t *machine_key_request(const char *arn, const struct secret *private_key) {
                : NULL;
 }
 
-static const char *text_of(const json_t *object, const char *name) {
+const char *machine_text(const json_t *object, const char *name) {
     const char *text = json_string_value(json_object_get(object, name));
 
     return text != NULL ? text : "";
@@ -179,7 +180,7 @@ enum errc machine_session_get(const struct enrolment *enrolment, const struct ma
     const json_t *given = json_object_get(
         json_array_get(json_object_get(response, "credentialSet"), 0), "credentials");
 
-    return aws_key_set(ret, text_of(given, "accessKeyId"), text_of(given, "secretAccessKey"),
-                       text_of(given, "sessionToken"), text_of(given, "expiration"),
-                       "the response of CreateSession", err);
+    return aws_key_set(ret, machine_text(given, "accessKeyId"),
+                       machine_text(given, "secretAccessKey"), machine_text(given, "sessionToken"),
+                       machine_text(given, "expiration"), "the response of CreateSession", err);
 }

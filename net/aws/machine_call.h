@@ -13,6 +13,7 @@ struct machine_route {
     struct endpoints *endpoints; /* required; remembers the endpoint that answered */
     const char *ca;
     const struct http_tls *tls;
+    struct http_connections *connections;
     const struct pki_key *key; /* NULL: the request is not signed */
     /* If this is not 0, only the current endpoint is tried, once and for this long. */
     unsigned once_ms;
@@ -34,6 +35,9 @@ MUSTCHECK enum errc machine_post(const struct machine_route *route, const char *
 json_t *machine_key_request(const char *arn, const struct secret *private_key);
 /* Returns the bytes as a JSON string in base64, or NULL if memory runs out. */
 json_t *machine_blob(const void *data, size_t len);
+
+/* Returns a borrowed member of a response, or "" if the member is not a string. */
+const char *machine_text(const json_t *object, const char *name);
 
 /* Calls CreateSession. The caller owns *ret after OK. Fails like machine_post. */
 MUSTCHECK enum errc machine_session_get(const struct enrolment *enrolment,

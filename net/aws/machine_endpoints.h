@@ -1,13 +1,25 @@
-/* Keeps the endpoints of an enrolled machine equal to those of the deployment's nodes. */
+/* Lets an enrolled machine follow the deployment's URLs, authorities and nodes
+ * (docs/reference/endpoint.md).
+ *
+ * The machine gives nothing up on the server's word alone. It leaves a URL only after the new one
+ * has answered, and drops an authority only after an endpoint has answered without it. The caller
+ * must have the machine's key. `enrolment` keeps its former endpoints. Calls block. */
 #ifndef NET_AWS_MACHINE_ENDPOINTS_H
 #define NET_AWS_MACHINE_ENDPOINTS_H
 
 #include "net/aws/machine_call.h"
 
-/* Requests the nodes' URLs from the current endpoint, and rewrites machine.json if they have
- * changed. It does nothing unless that file has "follow_nodes". The caller must have the folder's
- * lock and the key. `enrolment` keeps its former endpoints. The call blocks. */
+/* Fetches the lists from the current endpoint, rewrites the machine's files, and reports the result
+ * to the deployment. With `asks_nodes`, a machine that has "follow_nodes" also updates the nodes'
+ * URLs. The caller must have the folder's lock. ERR_BUSY means that only the report has failed. */
 MUSTCHECK enum errc machine_endpoints_update(const struct enrolment *enrolment,
-                                             const atomic_bool *is_cancelled, struct err *err);
+                                             const struct machine_route *route, bool asks_nodes,
+                                             struct err *err);
+
+/* Asks up to `n_attempts` endpoints whether the URLs or the authorities have changed, with a
+ * request that is neither signed nor audited. If so, it takes the lock and updates the files. It
+ * logs a failure, and does nothing if this process may not write to the folder. */
+void machine_endpoints_follow(const struct enrolment *enrolment, const struct machine_route *route,
+                              size_t n_attempts);
 
 #endif

@@ -33,6 +33,13 @@ bool machine_is_enrolled(const char *folder) {
 
 /* --- reading --- */
 
+static const char *copy_learned(const json_t *settings, const char *name, struct arena *arena) {
+    const char *text =
+        json_string_value(json_object_get(json_object_get(settings, "learned"), name));
+
+    return text != NULL ? arena_strdup(arena, text) : "";
+}
+
 static enum errc take_settings(const json_t *settings, struct enrolment *ret, struct err *err) {
     const char *arn = json_string_value(json_object_get(settings, "arn"));
     const char *role_arn = json_string_value(json_object_get(settings, "role_arn"));
@@ -45,6 +52,9 @@ static enum errc take_settings(const json_t *settings, struct enrolment *ret, st
                        "it needs a machine's \"arn\", a \"role_arn\" and a list of \"endpoints\"");
     }
     ret->follows_nodes = json_is_true(json_object_get(settings, "follow_nodes"));
+    ret->learned.digest = copy_learned(settings, "digest", &ret->arena);
+    ret->learned.authorities = copy_learned(settings, "authorities", &ret->arena);
+    ret->learned.former_urls = copy_learned(settings, "former_urls", &ret->arena);
     ret->arn = arena_strdup(&ret->arena, arn);
     ret->role_arn = arena_strdup(&ret->arena, role_arn);
     ret->endpoints = arena_alloc(&ret->arena, sizeof(*ret->endpoints));
@@ -211,6 +221,13 @@ enum errc machine_settings_write(const struct enrolment *enrolment, struct err *
                                          json_sprintf("%s%s%s", endpoint->region,
                                                       endpoint->region[0] != '\0' ? "=" : "",
                                                       endpoint->url)) == 0;
+    }
+    if (is_whole && enrolment->learned.digest != NULL) {
+        is_whole =
+            json_object_set_new(settings, "learned",
+                                json_pack("{ssssss}", "digest", enrolment->learned.digest,
+                                          "authorities", enrolment->learned.authorities,
+                                          "former_urls", enrolment->learned.former_urls)) == 0;
     }
     buf_init(&text, MACHINE_FILE_MAX);
     if (!is_whole || !json_text_write(&text, settings, JSON_INDENT(2))) {

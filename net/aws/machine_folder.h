@@ -1,10 +1,11 @@
 /* The folder in which an enrolled machine keeps its identity (docs/machines.md):
  *
- *   machine.json   the machine's ARN, its role's ARN and the endpoints
+ *   machine.json   the machine's ARN, its role's ARN, the endpoints, and what it has learned
  *   ca.crt         the authorities of the servers' certificates, unless the system's are used
  *   identity.pem   the certificate and its key, in one file so that they are replaced together
  *   lock           locked by the process that enrols or renews
  *   unreported     exists until the home of the identities has heard of the last renewal
+ *   unfinished     exists while the machine cannot follow a change of the URLs or authorities
  *
  * A machine is enrolled if it has identity.pem. Any thread may call these functions. */
 #ifndef NET_AWS_MACHINE_FOLDER_H
@@ -32,6 +33,12 @@ struct enrolment {
     bool follows_nodes;        /* renewals replace the endpoints with those of the present nodes */
     const char *ca;            /* a path; NULL selects the system's authorities */
     const struct pki_key *key; /* NULL until enrolment_read_key has succeeded */
+    /* These texts belong to machine_endpoints.h. They are "" if the file lacks them. */
+    struct {
+        const char *digest;      /* identifies the deployment's settings that the machine follows */
+        const char *authorities; /* the ids of the authorities that the deployment has supplied */
+        const char *former_urls; /* the machine has left these URLs, but they still work */
+    } learned;
 };
 
 /* Returns `given` unless it is NULL, then $REDOUBT_MACHINE_DIR, and then the default folder. */

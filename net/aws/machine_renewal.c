@@ -27,7 +27,7 @@ static bool is_due(const struct enrolment *enrolment) {
 }
 
 /* The report only serves the list of machines, and it fails while the home of the identities is
- * lost. A file then reminds machine_repeat_report of it. The caller has the lock. A refusal is
+ * lost. A file then reminds repeat_report of it. The caller has the lock. A refusal is
  * final, and usually means that the renewal has been recorded already. */
 static void report(const struct enrolment *enrolment, size_t n_attempts,
                    const atomic_bool *is_cancelled) {
@@ -57,8 +57,8 @@ static void report(const struct enrolment *enrolment, size_t n_attempts,
     }
 }
 
-void machine_repeat_report(struct enrolment *enrolment, int64_t pause_ms,
-                           const atomic_bool *is_cancelled) {
+static void repeat_report(struct enrolment *enrolment, int64_t pause_ms,
+                          const atomic_bool *is_cancelled) {
     char path[PATH_MAX];
     struct stat file;
     int lock = -1;
@@ -73,6 +73,17 @@ void machine_repeat_report(struct enrolment *enrolment, int64_t pause_ms,
         report(enrolment, enrolment->endpoints->n, is_cancelled);
     }
     (void)close(lock);
+}
+
+void machine_catch_up(struct enrolment *enrolment, int64_t pause_ms,
+                      const atomic_bool *is_cancelled) {
+    repeat_report(enrolment, pause_ms, is_cancelled);
+
+    struct machine_route route = machine_route_of(enrolment, is_cancelled);
+
+    route.connections = http_connections_new();
+    machine_endpoints_follow(enrolment, &route, enrolment->endpoints->n);
+    http_connections_free(route.connections);
 }
 
 /* The caller has the lock. The former certificate stays valid, so a failure at any point leaves the
@@ -101,7 +112,9 @@ static enum errc exchange_key(struct enrolment *enrolment, unsigned once_ms,
         return code;
     }
     report(enrolment, 1, is_cancelled);
-    if (machine_endpoints_update(enrolment, is_cancelled, &why) != OK) {
+    route.key = enrolment->key;
+    code = machine_endpoints_update(enrolment, &route, true, &why);
+    if (code != OK && code != ERR_BUSY) {
         LOG_WARN("machine.endpoints_not_updated", F_STR("error", why.message));
     }
     return OK;
@@ -164,7 +177,7 @@ enum errc machine_renew_if_due(const char *folder, const atomic_bool *is_cancell
                      F_STR("expires", expires));
         }
     } else if (code == OK) {
-        machine_repeat_report(&enrolment, REPORT_PAUSE_MS, is_cancelled);
+        machine_catch_up(&enrolment, REPORT_PAUSE_MS, is_cancelled);
     }
     if (enrolment.key != NULL) {
         *ret_wait_ms = wait_ms(&enrolment);
@@ -196,7 +209,12 @@ enum errc machine_credentials_get(const char *folder, const struct credential_op
         enrolment.endpoints->current = at;
         route.once_ms = options->is_failover ? options->timeout_ms : 0;
     }
+    route.connections = http_connections_new(); /* the check for changes needs no new connection */
     code = machine_session_get(&enrolment, &route, ret, err);
+    if (code == OK && !is_due(&enrolment)) {
+        machine_endpoints_follow(&enrolment, &route, 1);
+    }
+    http_connections_free(route.connections);
     if (code == OK && is_due(&enrolment) && access(folder, W_OK) == 0) {
         const struct renewal brief = {.once_ms = BRIEF_MS, .is_cancelled = is_cancelled};
         const enum errc renewal = renew(&enrolment, &brief, &why);

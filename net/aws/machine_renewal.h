@@ -21,12 +21,13 @@ MUSTCHECK enum errc machine_renew_if_due(const char *folder, const atomic_bool *
 MUSTCHECK enum errc machine_renew(struct enrolment *enrolment, struct err *err);
 
 /* Reports the last renewal to the home of the identities, if that has failed at least `pause_ms`
- * ago. machine_renew_if_due does this too. */
-void machine_repeat_report(struct enrolment *enrolment, int64_t pause_ms,
-                           const atomic_bool *is_cancelled);
+ * ago, and follows a change of the URLs or authorities. machine_renew_if_due does this too. */
+void machine_catch_up(struct enrolment *enrolment, int64_t pause_ms,
+                      const atomic_bool *is_cancelled);
 
-/* Gets temporary credentials of the machine's role. It then also renews a certificate that is due,
- * if this process may. The caller owns *ret after OK.
+/* Gets temporary credentials of the machine's role. If this process may, it then also renews a
+ * certificate that is due, and follows a change of the URLs or authorities. The caller owns *ret
+ * after OK.
  *
  * Requests go only to the machine's own endpoints, because any server that receives such a request
  * could pass it on and get the credentials. If `options->endpoint` is one of them, it is tried

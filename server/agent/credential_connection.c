@@ -32,7 +32,7 @@ static enum errc read_request(int fd, struct credential_request *ret, struct err
     return credential_request_parse(address.sun_path, is_known ? len - start : 0, ret, err);
 }
 
-/* A renewal can give the machine other endpoints, which only a new client reads. */
+/* The machine may have been enrolled anew, and only a new client has its new credentials. */
 static void drop_outdated_client(struct credential_responder *responder) {
     char path[PATH_MAX];
     struct stat file;

@@ -556,8 +556,19 @@ static void note_member(const struct calling *calling, uint64_t now_ms) {
     }
 }
 
+/* The connections go too, because they cache the authorities. */
+static void follow_machine(struct app_client *client) {
+    if (app_settings_refresh(&client->settings)) {
+        memset(client->is_healthy, 0, sizeof(client->is_healthy));
+        http_connections_free(client->connections);
+        client->connections = http_connections_new(); /* with NULL, no connection is kept */
+    }
+}
+
 enum errc app_call(struct app_client *client, const struct app_request *request, json_t **ret,
                    struct err *err) {
+    follow_machine(client);
+
     const struct endpoints *endpoints = &client->settings.endpoints;
     struct calling calling = {
         .client = client,

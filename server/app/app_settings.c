@@ -1,15 +1,18 @@
 #include "server/app/app_settings.h"
 
+#include "base/folder.h"
 #include "crypto/tls/tls_verify.h"
 #include "model/secret_id.h"
 #include "net/aws/credential_chain.h"
 #include "net/aws/machine_folder.h"
+#include "net/public_urls.h"
 #include "server/command/args.h"
 #include "server/command/node_url.h"
 #include "server/command/server_place.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static enum errc add_from(struct app_settings *settings, const char *origin, const char *list,
@@ -51,13 +54,15 @@ static enum errc use_node(const struct app_options *options, const char *path,
     if (code != OK) {
         return code;
     }
-    server_place_access(config, &access);
-    if (access.ca[0] == '\0') { /* server_place_access() has not matched a host name */
-        (void)node_url_find(config, NODE_CLIENT_LOCAL, access.url, sizeof(access.url));
-    }
+    (void)server_place_access(config, &access);
     const char *ca = options->ca != NULL ? options->ca : server_place_authority(config);
 
-    ca = ca != NULL ? ca : aws_variable("AWS_CA_BUNDLE");
+    if (config->api_url[0] != '\0') {
+        ca = ca != NULL ? ca : aws_variable("AWS_CA_BUNDLE");
+    } else if (access.ca[0] == '\0') { /* the certificate is foreign, or lacks the node's name */
+        node_url_local(config, access.url, sizeof(access.url));
+        ca = ca != NULL ? ca : config->api_cert;
+    }
     (void)snprintf(settings->ca, sizeof(settings->ca), "%s", ca != NULL ? ca : "");
     (void)snprintf(settings->region, sizeof(settings->region), "%.*s", LIMIT_REGION_NAME,
                    options->region != NULL ? options->region : config->region);
@@ -88,6 +93,50 @@ static bool falls_back_to_node(const struct app_options *options) {
            !machine_is_enrolled(machine_folder(NULL)) && !has_aws_identity();
 }
 
+static struct timespec machine_version(void) {
+    char path[PATH_MAX];
+    struct stat file;
+
+    return folder_path(path, machine_folder(NULL), MACHINE_SETTINGS_FILE, NULL, NULL) == OK &&
+                   stat(path, &file) == 0
+               ? file.st_ctim
+               : (struct timespec){0, 0};
+}
+
+static void take_machine(struct app_settings *settings, const struct enrolment *enrolment) {
+    if (settings->has_machine_endpoints) {
+        const size_t at = enrolment_find_endpoint(
+            enrolment, settings->endpoints.all[settings->endpoints.current].url, NULL);
+
+        settings->endpoints = *enrolment->endpoints;
+        settings->endpoints.current = at != ENDPOINTS_MAX ? at : 0;
+    }
+    if (settings->has_machine_ca && enrolment->ca != NULL) {
+        (void)snprintf(settings->ca, sizeof(settings->ca), "%s", enrolment->ca);
+    }
+}
+
+bool app_settings_refresh(struct app_settings *settings) {
+    if (!settings->has_machine_endpoints && !settings->has_machine_ca) {
+        return false;
+    }
+    const struct timespec version = machine_version();
+
+    if (version.tv_sec == settings->machine_version.tv_sec &&
+        version.tv_nsec == settings->machine_version.tv_nsec) {
+        return false;
+    }
+    AUTO(enrolment_fini) struct enrolment enrolment;
+    struct err why;
+    const bool is_read = enrolment_read(machine_folder(NULL), &enrolment, &why) == OK;
+
+    settings->machine_version = version;
+    if (is_read) {
+        take_machine(settings, &enrolment);
+    }
+    return is_read;
+}
+
 /* Uses the enrolled machine's endpoints if no others are set. The machine's authority applies to
  * the machine's own endpoints, however they were chosen. */
 static enum errc add_machine(const struct app_options *options, struct app_settings *settings,
@@ -97,6 +146,7 @@ static enum errc add_machine(const struct app_options *options, struct app_setti
     AUTO(enrolment_fini) struct enrolment enrolment;
     struct err why;
 
+    settings->machine_version = machine_version();
     if (enrolment_read(folder, &enrolment, &why) != OK) {
         if (has_endpoints) {
             return OK;
@@ -114,16 +164,18 @@ static enum errc add_machine(const struct app_options *options, struct app_setti
                              "no server is set. Use --endpoint URL, or set " ENDPOINTS_VARIABLE
                              " or AWS_ENDPOINT_URL, or enrol this machine");
     }
+    const char *first = settings->endpoints.all[0].url;
+
     if (!has_endpoints) {
-        settings->endpoints = *enrolment.endpoints;
         memcpy(settings->region, enrolment.name.region, sizeof(settings->region));
     }
-    if (options->ca == NULL && enrolment.ca != NULL &&
-        (!has_endpoints || settings->ca[0] == '\0') &&
-        enrolment_find_endpoint(&enrolment, settings->endpoints.all[0].url, NULL) !=
-            ENDPOINTS_MAX) {
-        (void)snprintf(settings->ca, sizeof(settings->ca), "%s", enrolment.ca);
-    }
+    settings->has_machine_endpoints = !has_endpoints;
+    settings->has_machine_ca =
+        options->ca == NULL &&
+        (!has_endpoints || (settings->ca[0] == '\0' &&
+                            (enrolment_find_endpoint(&enrolment, first, NULL) != ENDPOINTS_MAX ||
+                             public_urls_have(enrolment.learned.former_urls, first))));
+    take_machine(settings, &enrolment);
     return OK;
 }
 

@@ -1,7 +1,9 @@
 #include "server/cli/client_env.h"
 
 #include "base/print.h"
+#include "server/cli/client_bundle.h"
 #include "server/command/members.h"
+#include "server/command/node_url.h"
 #include "server/command/server_place.h"
 #include "server/command/signed_client.h"
 
@@ -95,7 +97,20 @@ static struct secret borrow_secret(const json_t *key, const char *member) {
     return (struct secret){(uint8_t *)(uintptr_t)text, strlen(text)};
 }
 
-bool client_env_print(const struct server *server, const json_t *key) {
+void client_env_locate(struct server *server, bool prefers_node, struct server_access *ret) {
+    const struct config *config = server->config;
+    const bool has_own = server_place_access(config, ret);
+    const bool is_public =
+        !(has_own && prefers_node) && node_url_public(config, ret->url, sizeof(ret->url));
+    char bundle[PATH_MAX];
+
+    if ((is_public || (ret->ca[0] == '\0' && config->api_url[0] == '\0')) &&
+        strncmp(ret->url, "https:", strlen("https:")) == 0 && client_bundle_store(server, bundle)) {
+        memcpy(ret->ca, bundle, sizeof(ret->ca));
+    }
+}
+
+bool client_env_print(struct server *server, bool prefers_node, const json_t *key) {
     const struct secret secret = borrow_secret(key, "SecretAccessKey");
     const struct secret token = borrow_secret(key, "SessionToken");
     struct client_env env = {.key_id = member_text(key, "AccessKeyId"),
@@ -108,7 +123,7 @@ bool client_env_print(const struct server *server, const json_t *key) {
 
     buf_init(&text, CLIENT_ENV_MAX);
     if (server->config != NULL) {
-        server_place_access(server->config, &access);
+        client_env_locate(server, prefers_node, &access);
         env.url = access.url;
         env.ca = access.ca[0] != '\0' ? access.ca : NULL;
     } else if (signed_client_ca() != NULL) {

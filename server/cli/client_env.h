@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/wipe.h"
 #include "server/command/client.h"
+#include "server/command/server_place.h"
 
 /* The AWS services that Redoubt implements, spelled as in AWS_ENDPOINT_URL_<SERVICE> and in an AWS
  * profile. Each service gets its own variable, because some SDKs ignore the generic
@@ -30,8 +31,12 @@ void client_env_export(struct buf *out, const char *begin, const char *name, con
 /* Writes the text as one shell word, quoted if necessary. */
 void shell_word_write(struct buf *out, const char *text, size_t len);
 
+/* Finds the URL and the authorities for clients of the node whose configuration `server` has. The
+ * URL is the public one. With `prefers_node`, it is the node's own if its certificate allows that.
+ */
+void client_env_locate(struct server *server, bool prefers_node, struct server_access *ret);
 /* Prints the `export` lines for an access key of `server`. `key` has the members AccessKeyId,
  * SecretAccessKey and optionally SessionToken. Returns false if the lines could not be written. */
-MUSTCHECK bool client_env_print(const struct server *server, const json_t *key);
+MUSTCHECK bool client_env_print(struct server *server, bool prefers_node, const json_t *key);
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/wipe.h"
 #include "server/command/command.h"
 #include "server/command/node_url.h"
+#include "server/command/server_place.h"
 
 #include <string.h>
 
@@ -29,8 +30,11 @@ enum errc console_link_ask(struct server *server, const char *url, char *out, si
 static enum errc print_link(struct cli *cli, struct err *err) {
     const char *endpoint = cli->server.endpoint;
     char url[URL_MAX], link[URL_MAX];
-    const bool has_host = endpoint != NULL ||
-                          node_url_find(cli->server.config, NODE_CLIENT_ANYWHERE, url, sizeof(url));
+    const bool is_public =
+        endpoint == NULL && node_url_public(cli->server.config, url, sizeof(url));
+    const bool has_host =
+        endpoint != NULL || is_public || node_url_find(cli->server.config, url, sizeof(url));
+    struct server_access own;
     const enum errc code =
         console_link_ask(&cli->server, endpoint != NULL ? endpoint : url, link, sizeof(link), err);
     if (code == OK && cli->is_json) {
@@ -38,6 +42,9 @@ static enum errc print_link(struct cli *cli, struct err *err) {
     } else if (code == OK) {
         print(stdout, "%s\n", link);
         print(stderr, "The link signs you in once, within five minutes.\n");
+    }
+    if (code == OK && is_public && !cli->is_json && server_place_access(cli->server.config, &own)) {
+        print(stderr, "If the balancer is down, begin the link with %s instead.\n", own.url);
     }
     if (code == OK && !has_host) {
         print(stderr, "A browser will warn about this link, because the API's certificate has no "

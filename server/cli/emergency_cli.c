@@ -16,7 +16,7 @@ static enum errc run_emergency(struct cli *cli, struct err *err) {
         print(stderr, "This key has root access to account %s until %s.\n",
               member_text(key, "AccountId"), member_text(key, "Expiration"));
     }
-    return (cli->is_json || client_env_print(&cli->server, key)) && fflush(stdout) == 0
+    return (cli->is_json || client_env_print(&cli->server, true, key)) && fflush(stdout) == 0
                ? OK
                : err_set(err, ERR_IO, "the key could not be printed");
 }

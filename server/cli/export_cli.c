@@ -6,8 +6,8 @@
 #include "server/cli/typed.h"
 #include "server/command/command.h"
 #include "server/command/node_key.h"
+#include "server/command/node_url.h"
 #include "server/command/progress.h"
-#include "server/command/server_place.h"
 #include "server/command/signed_client.h"
 #include "state/commands/secret_ops.h"
 #include "transfer/aws/service_source.h"
@@ -50,7 +50,7 @@ static enum errc open_source(struct export_job *job, struct err *err) {
     if (code == OK && server->config != NULL) {
         signer = aws_key_signer(&job->key);
         options.signer = &signer;
-        server_place_url(server->config, url, sizeof(url));
+        node_url_local(server->config, url, sizeof(url));
         options.endpoint = url;
         options.is_direct = true;
         options.ca = server->config->api_cert[0] != '\0' ? server->config->api_cert : NULL;

@@ -168,7 +168,7 @@ static enum errc print_key(struct cli *cli, const json_t *key, struct err *err) 
     bool is_printed = id[0] != '\0' && secret[0] != '\0';
 
     if (is_printed && arg_on(cli, "env")) {
-        is_printed = client_env_print(&cli->server, key);
+        is_printed = client_env_print(&cli->server, false, key);
     } else if (is_printed && cli->is_json) {
         out_json(cli, key);
     } else if (is_printed && arg_given(cli, "profile")) {

@@ -71,14 +71,17 @@ static enum errc run_change(struct cli *cli, struct err *err) {
     size_t n = 0;
     char *const *words = arg_words(cli, "setting", &n);
     enum errc code = OK;
+    char how[32];
 
+    (void)snprintf(how, sizeof(how), "%s%s", is_dry ? "dry-run " : "",
+                   arg_on(cli, "accept-lockout") ? "accept-lockout" : "");
     for (size_t i = 0; code == OK && i < n; i++) {
         code = read_word(cli, words[i], values, err);
     }
     if (code == OK) {
         code =
             settings_send(cli, arg_given(cli, "region") ? arg_text(cli, "region") : SETTINGS_OF_ALL,
-                          values, is_dry ? "dry-run" : "", changes, err);
+                          values, how, changes, err);
     }
     if (code != OK) {
         return code;
@@ -134,15 +137,16 @@ const struct command settings_commands[] = {
                     "over both. `redoubt status` reports a node that cannot apply a value. With "
                     "--dry-run the exit status is 3 if something would change.",
      .args = ARGS(OPERAND(ARG_TEXT, "setting", "NAME=VALUE", "A name is SECTION.KEY", IS_REPEATED),
-                  OPT_SCOPE, OPT_SERVER, OPT_DRY_RUN, OPT_JSON),
-     .example = "api.tls_names=secrets.example.com\nbackup.target=/var/backups/redoubt --region "
-                "us-east-1",
+                  OPT_SCOPE, OPT_ACCEPT_LOCKOUT, OPT_SERVER, OPT_DRY_RUN, OPT_JSON),
+     .example =
+         "api.public_url=https://secrets.example.com\nbackup.target=/var/backups/redoubt --region "
+         "us-east-1",
      .run = run_change},
     {.words = "config unset",
      .works_anywhere = true,
      .summary = "Remove stored settings",
      .args = ARGS(OPERAND(ARG_TEXT, "setting", "NAME", "A name is SECTION.KEY", IS_REPEATED),
-                  OPT_SCOPE, OPT_SERVER, OPT_DRY_RUN, OPT_JSON),
+                  OPT_SCOPE, OPT_ACCEPT_LOCKOUT, OPT_SERVER, OPT_DRY_RUN, OPT_JSON),
      .example = "backup.target --region us-east-1",
      .run = run_change},
     {.words = "config list",

@@ -9,4 +9,7 @@
 MUSTCHECK enum errc settings_send(struct cli *cli, const char *scope, const json_t *values,
                                   const char *how, json_t *changes, struct err *err);
 
+#define OPT_ACCEPT_LOCKOUT                                                                         \
+    OPT_SWITCH("accept-lockout", "Go on although a machine may be locked out")
+
 #endif

@@ -2,6 +2,8 @@
 
 #include "crypto/tls/tls.h"
 #include "crypto/tls/tls_hosts.h"
+#include "net/http_call.h"
+#include "net/public_urls.h"
 #include "server/command/server_place.h"
 
 #include <stdio.h>
@@ -70,7 +72,7 @@ static void offer_certified(void *arg, const char *host) {
           host_is_loopback(host) ? RANK_LOCAL : (is_machine ? RANK_MACHINE : RANK_CERTIFICATE));
 }
 
-bool node_url_find(const struct config *config, enum node_client client, char *out, size_t size) {
+bool node_url_find(const struct config *config, char *out, size_t size) {
     struct choice choice = {.cert_path = config->api_cert};
     char peer[SERVER_PLACE_ADDRESS];
 
@@ -87,13 +89,6 @@ bool node_url_find(const struct config *config, enum node_client client, char *o
     if (gethostname(choice.machine, HOST_NAME_MAX) != 0) {
         choice.machine[0] = '\0';
     }
-    if (client == NODE_CLIENT_LOCAL) {
-        char address[SERVER_PLACE_ADDRESS], local[SERVER_PLACE_ADDRESS];
-
-        server_place_local(config->api_listen, address);
-        host_of(address, local);
-        offer(&choice, local, RANK_LISTENER);
-    }
     offer(&choice, choice.listener, RANK_LISTENER);
     offer(&choice, peer, host_is_loopback(peer) ? RANK_LOCAL : RANK_PEER);
     offer(&choice, choice.machine, host_is_loopback(choice.machine) ? RANK_LOCAL : RANK_MACHINE);
@@ -102,4 +97,42 @@ bool node_url_find(const struct config *config, enum node_client client, char *o
         (void)snprintf(out, size, "https://%s%s", choice.host, strrchr(config->api_listen, ':'));
     }
     return choice.rank != RANK_NONE;
+}
+
+static void keep_first(void *first, const char *host) {
+    if (*(char *)first == '\0') {
+        (void)snprintf(first, SERVER_PLACE_ADDRESS, "%s", host);
+    }
+}
+
+void node_url_local(const struct config *config, char *out, size_t size) {
+    char address[SERVER_PLACE_ADDRESS], host[SERVER_PLACE_ADDRESS] = "";
+    const char *urls = config->public_url;
+    struct public_url url;
+
+    server_place_url(config, out, size);
+    server_place_local(config->api_listen, address);
+    host_of(address, host);
+    if (config->api_cert[0] == '\0' || tls_cert_has_host(config->api_cert, host)) {
+        return;
+    }
+    host[0] = '\0';
+    tls_hosts_each(config->api_cert, keep_first, host);
+    while (public_urls_next(&urls, &url)) { /* the certificate may have only a wildcard */
+        if (tls_cert_has_host(config->api_cert, url.host)) {
+            keep_first(host, url.host);
+        }
+    }
+    if (host[0] != '\0' &&
+        snprintf(out, size, "https://%s%s", host, strrchr(address, ':')) < (int)size) {
+        http_call_divert(out + strlen("https://"), address);
+    }
+}
+
+bool node_url_public(const struct config *config, char *out, size_t size) {
+    const char *urls = config->public_url;
+    struct public_url url;
+
+    return config->api_url[0] == '\0' && public_urls_next(&urls, &url) &&
+           snprintf(out, size, "%s", url.text) < (int)size;
 }

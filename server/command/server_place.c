@@ -2,6 +2,7 @@
 
 #include "crypto/tls/tls.h"
 #include "crypto/tls/tls_verify.h"
+#include "server/command/node_url.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,28 +33,28 @@ const char *server_place_authority(const struct config *config) {
                : NULL;
 }
 
-void server_place_access(const struct config *config, struct server_access *ret) {
+bool server_place_access(const struct config *config, struct server_access *ret) {
     const char *const addresses[] = {config->peer_address, config->api_listen, "localhost:"};
+    const bool is_own = server_place_authority(config) != NULL;
 
     ret->ca[0] = '\0';
     if (config->api_url[0] != '\0') {
         (void)snprintf(ret->url, sizeof(ret->url), "%s", config->api_url);
-        return;
+        return true;
     }
     server_place_url(config, ret->url, sizeof(ret->url));
-    if (server_place_authority(config) == NULL) {
-        return;
-    }
-    for (size_t i = 0; i < ARRAY_LEN(addresses); i++) {
+    for (size_t i = 0; config->api_cert[0] != '\0' && i < ARRAY_LEN(addresses); i++) {
         const char *colon = strrchr(addresses[i], ':');
         char host[LIMIT_ADDRESS + 1];
         (void)snprintf(host, sizeof(host), "%.*s", colon != NULL ? (int)(colon - addresses[i]) : 0,
                        addresses[i]);
         if (host[0] != '\0' && tls_cert_has_host(config->api_cert, host) &&
-            realpath(config->peer_ca, ret->ca) != NULL) {
+            (!is_own || realpath(config->peer_ca, ret->ca) != NULL)) {
             (void)snprintf(ret->url, sizeof(ret->url), "https://%s%s", host,
                            strrchr(config->api_listen, ':'));
-            return;
+            return true;
         }
     }
+    return config->api_cert[0] == '\0' ||
+           (config->public_url[0] == '\0' && node_url_find(config, ret->url, sizeof(ret->url)));
 }

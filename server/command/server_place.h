@@ -16,14 +16,14 @@ void server_place_url(const struct config *config, char *out, size_t size);
 /* Returns the path of the deployment's CA if that CA issued the API's certificate, or else NULL. */
 const char *server_place_authority(const struct config *config);
 
-/* The API's URL for clients on other machines. [api] url takes precedence. Without it, if the
- * deployment's CA issued the API's certificate, the URL uses a host name from that certificate.
- * Otherwise it is the URL from server_place_url. */
+/* The node's own URL for clients on other machines. [api] url takes precedence. Without it, the URL
+ * has a name of this node that the API's certificate covers. */
 struct server_access {
     char url[CONFIG_TEXT + 16];
-    /* the CA certificate's absolute path; "" unless `url` uses a name from the certificate */
-    char ca[PATH_MAX];
+    char
+        ca[PATH_MAX]; /* the absolute path of the deployment's CA, if it vouches for `url`; or "" */
 };
-void server_place_access(const struct config *config, struct server_access *ret);
+/* Returns false if the certificate covers no name of this node. The URL is then the local one. */
+bool server_place_access(const struct config *config, struct server_access *ret);
 
 #endif

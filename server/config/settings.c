@@ -5,6 +5,7 @@
 #include "model/secret_id.h"
 #include "net/outbound.h"
 #include "net/proxy.h"
+#include "net/public_urls.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -161,6 +162,13 @@ static const char *read_hosts(struct reading *reading, const struct setting *set
     return copy(out, given->value);
 }
 
+static const char *read_public_urls(struct reading *reading, const struct setting *setting,
+                                    const struct ini_setting *given, void *out) {
+    const char *why = public_urls_fault(given->value);
+
+    return why != NULL ? why : copy(out, given->value);
+}
+
 static const char *read_proxy(struct reading *reading, const struct setting *setting,
                               const struct ini_setting *given, void *out) {
     const char *why = proxy_check_setting(given->value);
@@ -243,6 +251,8 @@ static const struct setting_type type_region = {
 static const struct setting_type type_networks = {.read = read_networks,
                                                   .values = "list of networks"};
 static const struct setting_type type_hosts = {.read = read_hosts, .values = "list of hosts"};
+static const struct setting_type type_public_urls = {.read = read_public_urls,
+                                                     .values = "list of URLs"};
 static const struct setting_type type_proxy = {.read = read_proxy, .values = "URL, or environment"};
 static const struct setting_type type_accounts = {.read = read_accounts,
                                                   .values = "list of accounts, or -"};

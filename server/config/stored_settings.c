@@ -1,5 +1,6 @@
 #include "server/config/stored_settings.h"
 
+#include "api/public_endpoint.h"
 #include "audit/sinks.h"
 #include "backup/target/s3_place.h"
 #include "base/folder.h"
@@ -266,6 +267,9 @@ enum errc stored_setting_check(const struct shared_settings *settings, const cha
                                const char *value, struct err *err) {
     const struct setting *setting = setting_find_name(name);
 
+    if (setting_is_authority(name)) {
+        return authority_setting_check(settings, name, value, err);
+    }
     if (setting == NULL) {
         return refuse_name(name, err);
     }

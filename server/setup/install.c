@@ -1,5 +1,6 @@
 #include "server/setup/install.h"
 
+#include "api/serving/verdict.h"
 #include "base/pause.h"
 #include "base/print.h"
 #include "base/world.h"
@@ -245,6 +246,7 @@ enum errc install_node(struct site *site, const struct setup *setup, const struc
 
 static enum errc start_service(const struct site *site, struct err *err) {
     AUTO(json_text_release) json_t *status = NULL;
+    const char *unfit = serving_sentence(REASON_UNFIT_CERTIFICATE);
     struct server server;
     bool is_ready = false;
     const struct child_run run = {.path = "/bin/systemctl",
@@ -267,9 +269,15 @@ static enum errc start_service(const struct site *site, struct err *err) {
     while (!is_ready && world_mono_ms(world_system()) < until) {
         pause_for(LOOK_MS, NULL);
         is_ready = server_call(&server, "ReadNode", NULL, &status, &why) == OK &&
-                   member_bool(status, "ready") && member_bool(status, "voter");
+                   (member_bool(status, "ready") || member_is(status, "not_ready", unfit)) &&
+                   member_bool(status, "voter");
     }
     server_close(&server);
+    if (is_ready && !member_bool(status, "ready")) {
+        print(stderr,
+              "The node has joined, but gets no clients until it has a certificate that they "
+              "accept: redoubt certificate install CERTIFICATE KEY\n");
+    }
     if (is_ready) {
         return OK;
     }

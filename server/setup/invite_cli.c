@@ -10,6 +10,7 @@
 #include "server/cli/client_env.h"
 #include "server/cli/region_cli.h"
 #include "server/command/command.h"
+#include "server/command/server_place.h"
 #include "server/config/root_credentials.h"
 #include "server/setup/announce.h"
 #include "server/setup/inherit.h"
@@ -588,6 +589,12 @@ static enum errc run_invite(struct cli *cli, struct err *err) {
         } else {
             code = invite_one(&invite, guest, err);
         }
+    }
+    if (code == OK && invite.config->api_cert[0] != '\0' &&
+        server_place_authority(invite.config) == NULL) {
+        print(stderr,
+              "This node's API has a certificate from another authority. Give each new node one "
+              "too, after it has joined: redoubt certificate install CERTIFICATE KEY\n");
     }
     json_decref(invite.status);
     json_decref(invite.regions);

@@ -5,22 +5,41 @@
 #include "base/world.h"
 #include "crypto/digest.h"
 #include "crypto/tls/tls.h"
-#include "crypto/tls/tls_verify.h"
+#include "crypto/tls/tls_authorities.h"
+#include "crypto/tls/tls_hosts.h"
+#include "server/cli/client_bundle.h"
 #include "server/cli/default_account.h"
 #include "server/command/server_place.h"
 #include "server/command/signed_client.h"
 #include "server/setup/machine_invitation.h"
 #include "server/setup/machine_role.h"
 
+#include <stdlib.h>
+
 enum { PROBE_MS = 3000 };
 
 /* --- the endpoints and the authorities --- */
 
-static enum errc find_endpoints(struct cli *cli, struct endpoints *ret, struct err *err) {
-    AUTO(json_text_release) json_t *response = NULL;
+/* A URL for all regions gets the region that the machine calls first. */
+static enum errc take_public_urls(struct cli *cli, const char *urls, struct endpoints *ret,
+                                  struct err *err) {
+    const char *region = arg_given(cli, "region") ? arg_text(cli, "region") : cli->server.region;
+    const enum errc code = endpoints_add(ret, urls, err);
+
+    for (size_t i = 0; code == OK && i < ret->n; i++) {
+        if (ret->all[i].region[0] == '\0') {
+            (void)snprintf(ret->all[i].region, sizeof(ret->all[i].region), "%s", region);
+        }
+    }
+    return code;
+}
+
+/* Sets *ret_response to the owned response of ListEndpoints, if the command needs one. */
+static enum errc find_endpoints(struct cli *cli, struct machine_invitation *invitation,
+                                json_t **ret_response, struct err *err) {
+    struct endpoints *ret = &invitation->endpoints;
     size_t n = 0;
     char *const *urls = arg_words(cli, "url", &n);
-    enum errc code = OK;
     struct http_url url;
     struct err why;
 
@@ -29,10 +48,18 @@ static enum errc find_endpoints(struct cli *cli, struct endpoints *ret, struct e
             return cli_usage(cli, err, "--url: %s", why.message);
         }
     }
+    /* With --url the command needs no permission to list endpoints, so it may do without them. */
     if (n > 0) {
+        (void)!client_bundle_fetch(&cli->server, ret_response, &why);
         return OK;
     }
-    code = server_call(&cli->server, "ListEndpoints", NULL, &response, err);
+    enum errc code = server_call(&cli->server, "ListEndpoints", NULL, ret_response, err);
+    const json_t *response = *ret_response;
+
+    if (code == OK && member_text(response, "public_urls")[0] != '\0' && !arg_on(cli, "nodes")) {
+        return take_public_urls(cli, member_text(response, "public_urls"), ret, err);
+    }
+    invitation->follows_nodes = true;
     if (code == OK && member_text(response, "missing")[0] != '\0') {
         print(stderr,
               "redoubt: %s did not answer, so the machine will learn those endpoints only when it "
@@ -68,12 +95,34 @@ static size_t prefer_region(struct endpoints *endpoints, const char *region) {
     return n;
 }
 
-static enum errc probe(const struct endpoint *endpoint, const char *ca, struct err *err) {
+static enum errc probe(const struct endpoint *endpoint, const struct buf *authorities,
+                       struct err *err) {
+    const struct http_tls tls = {.authorities = *authorities};
     struct endpoint copy = *endpoint;
     bool is_ready = false;
 
-    return endpoint_probe(&copy, &(struct http_call){.ca = ca, .timeout_ms = PROBE_MS}, &is_ready,
-                          err);
+    return endpoint_probe(&copy, &(struct http_call){.tls = &tls, .timeout_ms = PROBE_MS},
+                          &is_ready, err);
+}
+
+/* The system's authorities do not fit into a line. The machine adds them after it has enrolled. */
+static enum errc pin_stored(const char *list, struct buf *out, struct err *err) {
+    char *pinned = calloc(1, AUTHORITIES_TEXT);
+    const char *word;
+    size_t len;
+
+    if (pinned == NULL) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    while (tls_hosts_next(&list, &word, &len)) {
+        if (strncmp(word, AUTHORITY_SYSTEM, len) != 0) {
+            (void)!tls_authorities_add(pinned, word, len);
+        }
+    }
+    const enum errc code = tls_authorities_write(pinned, out, err);
+
+    free(pinned);
+    return code;
 }
 
 /* Returns the file of authorities with which this command itself would reach the API, or NULL. */
@@ -85,7 +134,7 @@ static const char *usual_authority(const struct cli *cli) {
 /* Chooses the CA certificates that the invitation carries, by connecting to the first HTTPS
  * endpoint. Without --ca, the invitation carries none if the system's CAs trust that endpoint. */
 static enum errc find_authorities(struct cli *cli, struct machine_invitation *invitation,
-                                  struct err *err) {
+                                  const json_t *listed, struct err *err) {
     const struct endpoints *endpoints = &invitation->endpoints;
     const struct endpoint *first = endpoints->all;
     const char *ca = arg_text(cli, "ca");
@@ -94,17 +143,24 @@ static enum errc find_authorities(struct cli *cli, struct machine_invitation *in
     while (first < endpoints->all + endpoints->n && strncasecmp(first->url, "https:", 6) != 0) {
         first++;
     }
-    if (first == endpoints->all + endpoints->n || (ca == NULL && probe(first, NULL, &why) == OK)) {
+    if (first == endpoints->all + endpoints->n ||
+        (ca == NULL && probe(first, &invitation->authorities, &why) == OK)) {
         return OK;
     }
-    ca = ca != NULL ? ca : usual_authority(cli);
+    if (ca == NULL && member_text(listed, "stored_authorities")[0] != '\0') {
+        if (pin_stored(member_text(listed, "authorities"), &invitation->authorities, err) != OK) {
+            return err->code;
+        }
+    } else if (ca == NULL) {
+        ca = usual_authority(cli);
+    }
     if (ca != NULL && tls_file_read(ca, &invitation->authorities, &why) != OK) {
         return err_set(err, why.code,
                        "the authority cannot be pinned: %.600s. Use --ca with a file that has only "
                        "the authority of the endpoints",
                        why.message);
     }
-    if (ca == NULL || probe(first, ca, &why) != OK) {
+    if (invitation->authorities.len == 0 || probe(first, &invitation->authorities, &why) != OK) {
         print(stderr,
               "redoubt: %s cannot be reached from this machine: %s. If the invited machine cannot "
               "reach it either, invite it again with --url or --ca.\n",
@@ -145,12 +201,12 @@ static enum errc prepare_line(struct cli *cli, const char *account, struct buf *
     if (invitation == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    enum errc code = find_endpoints(cli, &invitation->endpoints, err);
+    AUTO(json_text_release) json_t *listed = NULL;
+    enum errc code = find_endpoints(cli, invitation, &listed, err);
 
     if (code != OK) {
         return code;
     }
-    invitation->follows_nodes = !arg_given(cli, "url");
     if (region != NULL && prefer_region(&invitation->endpoints, region) == 0) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "no endpoint is known for the region %s. Name one with --url %s=URL", region,
@@ -167,7 +223,7 @@ static enum errc prepare_line(struct cli *cli, const char *account, struct buf *
     member_set_text(cli->request, "ticket_sha256", hex);
     member_set(cli->request, "lifetime", json_integer(arg_number(cli, "lifetime")));
     member_set(cli->request, "expires_in", json_integer(arg_number(cli, "expires")));
-    code = find_authorities(cli, invitation, err);
+    code = find_authorities(cli, invitation, listed, err);
     return code == OK ? machine_invitation_write(invitation, line, err) : code;
 }
 
@@ -241,8 +297,9 @@ const struct command machine_admin_commands[] = {
      .works_anywhere = true,
      .summary = "Print the line that enrols a machine for a role",
      .description =
-         "Paste the line on the machine. It works once, and carries the endpoints of all regions "
-         "and the authority of their certificates. It replaces an unused invitation of that name.",
+         "Paste the line on the machine. It works once, and carries the public URL or else those "
+         "of all nodes, and the authorities of their certificates. It replaces an unused "
+         "invitation of that name.",
      .args = ARGS(
          OPERAND_NAME,
          OPT(ARG_TEXT, "role", "ROLE", "The machine's role", IS_REQUIRED, .member = "role"),
@@ -253,8 +310,9 @@ const struct command machine_admin_commands[] = {
          OPT(ARG_DURATION, "expires", "DURATION", "The lifetime of the invitation", .initial = "1h",
              .min = 1, .max = 7 * 86400LL),
          OPT(ARG_REGION, "region", "REGION", "The region that the machine calls first"),
-         OPT(ARG_TEXT, "url", "URL", "An endpoint, as REGION=URL, instead of those of the nodes",
-             IS_REPEATED),
+         OPT(ARG_TEXT, "url", "URL", "An endpoint, as REGION=URL, instead of the deployment's",
+             IS_REPEATED, .group = 1),
+         OPT_SWITCH("nodes", "Use the nodes' own URLs, although there is a public URL", .group = 1),
          OPT(ARG_FILE, "ca", "FILE", "The authorities that sign the endpoints' certificates"),
          OPT_DEFAULT_ACCOUNT, OPT_SERVER, OPT_JSON),
      .example = "web1 --role web --secret app/db",
@@ -268,7 +326,8 @@ const struct command machine_admin_commands[] = {
      .run = run_list,
      .columns = COLUMNS(COL("MACHINE", "name"), COL("ACCOUNT", "account"), COL("ROLE", "role"),
                         COL("STATE", "state"), COL_AS("RENEWED", "renewed_ms", COLUMN_TIME),
-                        COL_AS("EXPIRES", "expires_ms", COLUMN_TIME), COL("ADDRESS", "address"))},
+                        COL_AS("EXPIRES", "expires_ms", COLUMN_TIME), COL("ADDRESS", "address"),
+                        COL("ENDPOINTS", "endpoint_state"))},
     {.words = "machine revoke",
      .works_anywhere = true,
      .summary = "End a machine's invitation, certificates and sessions, in every region",

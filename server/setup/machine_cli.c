@@ -326,7 +326,11 @@ static enum errc run_enrol(struct cli *cli, struct err *err) {
         print_if_json(cli, &enrolment);
         code = start_agent(cli, err);
     }
-    return code == OK ? check_first_session(&enrolment, err) : code;
+    code = code == OK ? check_first_session(&enrolment, err) : code;
+    if (code == OK) {
+        machine_catch_up(&enrolment, 0, NULL);
+    }
+    return code;
 }
 
 /* The error does not quote the argument, which may be the secret invitation. */
@@ -400,7 +404,7 @@ static enum errc run_renew(struct cli *cli, struct err *err) {
         return code;
     }
     if (arg_on(cli, "if-due") && world_wall_ms(world_system()) < enrolment_due_ms(&enrolment)) {
-        machine_repeat_report(&enrolment, 0, NULL);
+        machine_catch_up(&enrolment, 0, NULL);
         print_if_json(cli, &enrolment);
         return OK;
     }

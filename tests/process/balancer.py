@@ -33,6 +33,8 @@ def running(port: int, *command: object) -> Iterator[None]:
 def nginx(folder: pathlib.Path, port: int, http: str) -> contextlib.AbstractContextManager[None]:
     """Runs an nginx with the contents of its block `http`."""
     folder.mkdir(exist_ok=True)
+    for left in folder.parent.glob("redoubt-*.sock"):  # a killed nginx leaves its sockets behind
+        left.unlink()
     (folder / "nginx.conf").write_text(f"""
         master_process off; daemon off; pid {folder}/pid; error_log {folder}/log;
         events {{ }}
@@ -67,15 +69,16 @@ def adapted(name: str, addresses: Iterable[str], changes: dict[str, object]) -> 
     return text
 
 
-def shipped_haproxy(folder: pathlib.Path, port: int, addresses: Iterable[str], ca: pathlib.Path) -> contextlib.AbstractContextManager[None]:
+def shipped_haproxy(folder: pathlib.Path, port: int, addresses: Iterable[str], dns_port: int) -> contextlib.AbstractContextManager[None]:
     (folder / "haproxy.cfg").write_text(adapted("haproxy.cfg", addresses, {
-        "bind :443": f"bind 127.0.0.1:{port}", "/etc/haproxy/redoubt-ca.crt": ca,
+        "bind :443": f"bind 127.0.0.1:{port}", "parse-resolv-conf": f"nameserver test 127.0.0.1:{dns_port}",
         "log /dev/log local0\n    user haproxy\n    group haproxy": f"log {folder}/no-syslog local0\n    nbthread 1\n    maxconn 400"}))
     return running(port, HAPROXY, "-db", "-q", "-f", folder / "haproxy.cfg")
 
 
 def shipped_nginx(folder: pathlib.Path, port: int, addresses: Iterable[str], ca: pathlib.Path,
-                  pair: tuple[str, str]) -> contextlib.AbstractContextManager[None]:
+                  pair: tuple[str, str], dns_port: int) -> contextlib.AbstractContextManager[None]:
     return nginx(folder / "nginx", port, adapted("nginx.conf", addresses, {
-        "listen 443": f"listen 127.0.0.1:{port}", "/etc/nginx/redoubt-ca.crt": ca,
+        "listen 443": f"listen 127.0.0.1:{port}", "/etc/nginx/redoubt-ca.crt": ca, "/run/": f"{folder}/",
+        "resolver 10.0.0.2": f"resolver 127.0.0.1:{dns_port}", "/var/log/nginx/": f"{folder}/nginx/",
         "/etc/nginx/redoubt-api.crt": pair[0], "/etc/nginx/redoubt-api.key": pair[1]}))

@@ -20,6 +20,7 @@ from cluster import REGIONS, Cluster, eventually
 from groups import EAST, EUROPE, WEST
 from databases import free_port
 from machine import lacks
+from name_server import NameServer
 from test_agent import Agent
 from test_group_automatic import NAME
 from test_one_name import BEHIND, cut_off, deployment, environment, lose_the_primary_beside_a_lagging_member, wait_protected
@@ -42,11 +43,13 @@ class Balanced(TlsCluster):
     def endpoint(self, name):
         return f"https://localhost:{self.balancer_port}" if name == "balancer" else super().endpoint(name)
 
-    def balancer(self):
-        addresses = [Cluster.endpoint(self, region).removeprefix("http://") for region in REGIONS]
-        if self.kind == "haproxy":
-            return shipped_haproxy(self.folder, self.balancer_port, addresses, self.ca)
-        return shipped_nginx(self.folder, self.balancer_port, addresses, self.ca, self.certificate("balancer"))
+    @contextlib.contextmanager
+    def balancer(self, addresses=None):
+        addresses = addresses or [Cluster.endpoint(self, region).removeprefix("http://") for region in REGIONS]
+        with NameServer() as dns, (
+                shipped_haproxy(self.folder, self.balancer_port, addresses, dns.port) if self.kind == "haproxy" else
+                shipped_nginx(self.folder, self.balancer_port, addresses, self.ca, self.certificate("balancer"), dns.port)):
+            yield dns
 
     def sdk(self, service="secretsmanager", **options):
         """Returns a client with boto3's default retries and timeout."""
@@ -127,6 +130,28 @@ def test_a_shipped_configuration(kind):
         for client in clients * 2:
             answer = client.get_secret_value(SecretId=NAME)
             assert (answer["SecretString"], answer["ResponseMetadata"]["HTTPHeaders"]["x-redoubt-region"]) == ("5", EUROPE)
+
+
+@pytest.mark.parametrize("kind", ["haproxy", "nginx"])
+def test_a_shipped_configuration_follows_the_names(kind):
+    """No name resolves at the start. One then leads to an address without a node, and finally to the node."""
+    def serves():
+        with contextlib.suppress(OSError):
+            with connect(cluster, cluster.balancer_port, CLIENT) as connection:
+                connection.sendall(b"GET /health?X-Amz-Signature=5ec7e7 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+                return connection.recv(100).startswith(b"HTTP/1.1 200")
+    with Balanced(kind) as cluster:
+        port = cluster.start().endpoint(EAST).rpartition(":")[2]
+        with cluster.balancer([f"{name}.redoubt.test:{port}" for name in ("east", "west", "europe")]) as dns:
+            assert not serves()
+            dns.names["east.redoubt.test"] = "127.0.0.2"
+            time.sleep(3)
+            assert not serves()
+            dns.names["east.redoubt.test"] = "127.0.0.1"
+            eventually(serves, 30, 0.2, "the node at its new address")
+        if kind == "nginx":
+            logs = "".join(path.read_text() for path in (cluster.folder / "nginx").glob("*log"))
+            assert " 502 GET node=east.redoubt.test" in logs and "5ec7e7" not in logs
 
 
 def test_a_current_sdk_outlasts_a_member_that_is_cut_off():

@@ -1,6 +1,7 @@
 /* Decides which entries of the directory return, and in which form (undo_plan.h). */
 #include "api/restore/undo/undo_slots.h"
 #include "base/iso_time.h"
+#include "net/public_urls.h"
 
 #include <string.h>
 
@@ -357,6 +358,42 @@ static void restore_lists(struct undo_plan *plan, const struct undo_slot *slot) 
     }
 }
 
+static bool has_endpoint_settings_of(const Redoubt__Settings *settings,
+                                     const Redoubt__Settings *other) {
+    for (size_t i = 0; other != NULL && i < other->n_values; i++) {
+        const Redoubt__Tag *pair = other->values[i];
+        bool has = !setting_is_authority(pair->key) && strcmp(pair->key, SETTING_PUBLIC_URL) != 0 &&
+                   strcmp(pair->key, SETTING_TLS_NAMES) != 0;
+
+        for (size_t k = 0; !has && settings != NULL && k < settings->n_values; k++) {
+            has = strcmp(settings->values[k]->key, pair->key) == 0 &&
+                  strcmp(settings->values[k]->value, pair->value) == 0;
+        }
+        if (!has) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Only ChangeSettings checks that the machines and the nodes can do without a name or an authority.
+ * `next` is NULL if the entry would be removed. */
+static bool keeps_endpoint(struct undo_plan *plan, struct undo_slot *slot,
+                           const Redoubt__RestoreItem *next) {
+    if (slot->kind != DIRECTORY_SETTINGS) {
+        return true;
+    }
+    const Redoubt__Settings *present = slot->now != NULL ? slot->now->entry->settings : NULL;
+    const Redoubt__Settings *former = next != NULL ? next->entry->settings : NULL;
+
+    return (has_endpoint_settings_of(present, former) &&
+            has_endpoint_settings_of(former, present)) ||
+           slot_leave(plan, slot, UNDO_REFUSED,
+                      "Its public URL, names or authorities would change, which can lock clients "
+                      "out. Set these back first with `redoubt config set` and `redoubt "
+                      "authority`, which check that. The audit trail has the former values.");
+}
+
 void identity_restore(struct undo_plan *plan, struct undo_slot *slot) {
     AUTO(item_release) Redoubt__RestoreItem *item = restored_form(plan, slot);
     const bool is_recreated = slot->now == NULL;
@@ -366,7 +403,7 @@ void identity_restore(struct undo_plan *plan, struct undo_slot *slot) {
         return;
     }
     if (!name_is_free(plan, slot) || !identity_may_return(plan, slot) ||
-        !meet_needs(plan, slot, item->entry) ||
+        !keeps_endpoint(plan, slot, item) || !meet_needs(plan, slot, item->entry) ||
         (!is_recreated && items_are_equal(item, slot->now))) {
         return;
     }
@@ -392,6 +429,9 @@ void identity_remove(struct undo_plan *plan, struct undo_slot *slot) {
     if (is_in_use(slot)) {
         (void)slot_leave(plan, slot, UNDO_REFUSED,
                          "It cannot be removed, because other identities still use it.");
+        return;
+    }
+    if (!keeps_endpoint(plan, slot, NULL)) {
         return;
     }
     while (slot->kind == DIRECTORY_USER && slot->now->entry->user->n_access_key_ids > 0) {

@@ -213,6 +213,7 @@ static const struct expected {
     {"POST", "/v1/settings/change", true, false, false},
     /* A region that shares the identities learns the URLs at which clients reach the nodes. */
     {"POST", "/v1/endpoints", true, false, false},
+    {"POST", "/v1/endpoints/check", true, false, false},
     /* The caller must know the link, with which it could sign in anyway. */
     {"POST", "/v1/console/redeem", true, false, false},
     /* A new Redoubt region under a new name, which still needs a certificate of the authority. Only

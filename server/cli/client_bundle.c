@@ -1,0 +1,34 @@
+#include "server/cli/client_bundle.h"
+
+#include "base/ini_file.h"
+#include "crypto/key_file.h"
+#include "crypto/tls/tls_authorities.h"
+#include "server/command/members.h"
+
+#include <stdlib.h>
+
+enum errc client_bundle_fetch(struct server *server, json_t **ret, struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("how", "here");
+
+    return server_retry(server, "ListEndpoints", request, ret, err);
+}
+
+/* A user who may not write the file still gets the one that root has written. */
+bool client_bundle_store(struct server *server, char out[PATH_MAX]) {
+    AUTO(json_text_release) json_t *response = NULL;
+    AUTO(buf_fini) struct buf pem;
+    char path[PATH_MAX];
+    struct err why;
+
+    buf_init(&pem, LIMIT_PEM);
+    if (server->config == NULL ||
+        !ini_file_beside(server->config->path, CLIENT_BUNDLE, path, sizeof(path))) {
+        return false;
+    }
+    if (client_bundle_fetch(server, &response, &why) == OK &&
+        tls_authorities_write(member_text(response, "authorities"), &pem, &why) == OK &&
+        pem.len > 0) {
+        (void)!key_file_replace(path, KEY_FILE_PUBLIC, pem.data, pem.len, &why);
+    }
+    return realpath(path, out) != NULL;
+}

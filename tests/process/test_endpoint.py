@@ -1,0 +1,211 @@
+"""The public URL, the clients' authorities, and the machines that follow both (docs/endpoint.md). test_production.py types that page."""
+import datetime
+import json
+import os
+import re
+import shutil
+import subprocess
+import time
+
+import pytest
+
+from app_commands import without
+from cluster import BINARY, eventually
+from groups import EAST, WEST
+from public_endpoint import Company, Deployment
+
+OLD, NEW = "127.0.0.2", "127.0.0.3"
+API_EXPIRY = 'redoubt_certificate_expiry_timestamp_seconds{certificate="api"}'
+
+
+@pytest.fixture
+def site():
+    with Deployment([EAST, WEST]) as deployment:
+        deployment.start().client(EAST).create_secret(Name="app/db", SecretString="first")
+        yield deployment.publish(deployment.old)
+
+
+def reads(host, *options):
+    return host.run("secret", "get", "app/db", *options).strip() == "first"
+
+
+def follows(site, host, name):
+    eventually(lambda: reads(host) and site.machines()[name] == "current", 40, 0.2, f"{name} is current")
+
+
+def becomes(site, **states):
+    eventually(lambda: site.machines() == states, what=f"the states {states}")
+
+
+def count(host):
+    return (host.folder / "ca.crt").read_text().count("BEGIN CERTIFICATE")
+
+
+def test_a_new_name(site):
+    web, idle = site.enrol("web"), site.enrol("idle", "--url", f"{EAST}={site.old.url}/")
+    pinned = site.enrol("pinned", "--url", f"{EAST}={site.endpoint(EAST)}")
+    assert web.settings()["endpoints"] == [f"{EAST}={site.old.url}"]
+    refusal = site.refusal("config", "set", f"api.public_url={site.new.url}")
+    assert "the machines idle, web." in refusal and f"api.public_url={site.new.url},{site.old.url}" in refusal
+    assert "the machines idle, web." in site.refusal("config", "unset", "api.public_url")
+    with subprocess.Popen(["timeout", "60", BINARY, "secret", "watch", "app/db"], env=web.env, stdout=subprocess.PIPE, text=True) as watcher:
+        try:
+            assert "Reset" in watcher.stdout.readline()
+            site.publish(site.new, site.old)
+            becomes(site, idle="outdated", pinned="current", web="outdated")
+            follows(site, web, "web")
+            assert web.settings()["endpoints"] == [f"{EAST}={site.new.url}"] and reads(web, "--endpoint", site.old.url, "--region", EAST)
+            assert "the machine idle." in site.refusal("config", "set", f"api.public_url={site.new.url}", "--dry-run")
+            site.admin("config", "set", f"api.public_url={site.new.url}", "--accept-lockout")
+            site.old.targets = []
+            time.sleep(0.5)
+            site.client(EAST).put_secret_value(SecretId="app/db", SecretString="first")
+            assert any("Value" in line for line in watcher.stdout), "a running program has kept the former URL"
+        finally:
+            watcher.terminate()
+    assert reads(web) and reads(pinned) and pinned.settings()["endpoints"] == [f"{EAST}={site.endpoint(EAST)}"]
+    idle.refusal("secret", "get", "app/db", "--timeout", "1s")
+
+
+def test_a_machine_stays_until_it_reaches_the_new_name(site):
+    web, targets, site.new.targets = site.enrol("web"), site.new.targets, []
+    site.admin("config", "set", f"api.public_url={site.new.url},{site.old.url}")
+    becomes(site, web="outdated")
+    eventually(lambda: reads(web) and (web.folder / "unfinished").exists())
+    assert web.settings()["endpoints"] == [f"{EAST}={site.old.url}"] and site.machines() == {"web": "outdated"}
+    site.new.targets = targets
+    follows(site, web, "web")
+    assert not (web.folder / "unfinished").exists()
+
+
+def test_the_move_to_another_authority_in_every_wrong_order(site):
+    web, direct, company = site.enrol("web"), site.enrol("direct", "--nodes"), site.company
+    pair = company.issue(OLD)
+    assert direct.settings()["endpoints"][-1] == f"{EAST}={site.old.url}"
+    shell = site.admin("user", "create", "ann", "--policy", "AdministratorAccess", "--env")
+    assert f"AWS_ENDPOINT_URL={site.old.url}\n" in shell and site.admin("console").startswith(f"{site.old.url}/console/#link=")
+
+    assert "do not trust (CN=company)" in site.refusal("certificate", "install", *pair)
+    assert "the only authority" in site.refusal("authority", "remove", "deployment")
+    assert "no root certificate" in site.refusal("authority", "add", pair[0])
+    assert company.id in site.admin("authority", "add", company.path)
+    assert "the machines direct, web," in site.refusal("certificate", "install", *pair)
+    assert "the machines direct, web," in site.refusal("authority", "remove", "deployment")
+    follows(site, web, "web")
+    direct.run("machine", "renew", "--if-due")
+    becomes(site, web="current", direct="current")
+    assert count(web) == 2
+    assert re.search(f"of {EAST} because its chain ends.* of {WEST} because", site.refusal("authority", "remove", "deployment", "--accept-lockout"))
+    for files, reason in ((company.issue(NEW), f"lacks the name {OLD}"), (company.issue(OLD, has_chain=False), "CN=company servers"),
+                          (company.issue(OLD, days=(-9, -1)), "expired"), ((pair[0], company.issue(OLD)[1]), "does not have the private key")):
+        assert reason in site.refusal("certificate", "install", *files)
+    site.admin("certificate", "install", *pair)
+    assert "certificate_authorities_differ" in site.findings() and WEST in site.refusal("authority", "remove", "deployment")
+    site.admin("certificate", "install", *pair, at=WEST)
+    site.admin("authority", "remove", "deployment")
+    eventually(lambda: reads(web) and count(web) == 1)
+    assert reads(direct) and reads(site.enrol("late"))
+    assert f"lacks the name {NEW}" in site.refusal("config", "set", f"api.public_url={site.new.url},{site.old.url}")
+
+    # The certificate has none of the node's own names, but commands on the node need no balancer.
+    listed = subprocess.run(["sh", "-ec", f"{shell}\n{BINARY} secret list"], env=without(os.environ, "AWS_"), capture_output=True, text=True)
+    assert "app/db" in listed.stdout, listed
+    targets, site.old.targets = site.old.targets, []
+    assert site.admin("secret", "get", "app/db").strip() == "first" and "first" in site.admin("export", "secrets", "--as", "plain-json")
+    site.old.targets = targets
+
+    site.admin("authority", "add", "deployment")
+    for host in (web, direct):
+        eventually(lambda: reads(host) and count(host) == 2)
+    assert "the machine late," in site.refusal("certificate", "install", *(f"{path}.former" for path in site.files(EAST)))
+    site.admin("certificate", "install", *(f"{path}.former" for path in site.files(EAST)), "--accept-lockout")
+    assert site.client(EAST).get_secret_value(SecretId="app/db")["SecretString"] == "first"
+
+
+def test_files_that_another_tool_replaces(site):
+    """A running node keeps its certificate. After a restart it has only the new one, and is not ready until clients trust that."""
+    def replace(pair):
+        for source, path in zip(pair, site.files(EAST)):
+            shutil.copyfile(source, path)
+    web = site.enrol("web")
+    replace(site.company.issue(OLD))
+    eventually(lambda: "certificate_refused" in site.findings(), 30, 0.5)
+    assert site.is_ready() and reads(web)
+    site.stop(EAST)
+    site.start(EAST, wait=False)
+    eventually(lambda: "certificate_unfit" in site.findings() if site.health(EAST)[0] else False, 30, 0.2)
+    assert not site.is_ready() and site.metric(EAST, "redoubt_api_certificate_unfit") == 1
+    site.admin("authority", "add", site.company.path, at=WEST)
+    eventually(site.is_ready)
+    eventually(lambda: reads(web) and count(web) == 2)
+    ends = site.metric(EAST, API_EXPIRY)
+    replace(site.company.issue(OLD, days=(-1, 90)))
+    eventually(lambda: site.metric(EAST, API_EXPIRY) > ends, 30, 0.5, "the renewal")
+
+
+def test_an_installation_goes_back_if_the_balancer_drops_the_node(site):
+    site.admin("authority", "add", site.company.path)
+    site.old.targets = [site.port_of(WEST)]
+    assert "former certificate again" in site.refusal("certificate", "install", *site.company.issue(OLD))
+    assert site.client(EAST).get_secret_value(SecretId="app/db")["SecretString"] == "first"
+
+
+def test_a_machine_keeps_an_authority_that_a_person_has_added(site):
+    web, own = site.enrol("web"), Company(site.folder, "own").root.pem
+    with (web.folder / "ca.crt").open("a") as file:
+        file.write(own)
+    for words, is_done in ((("add", "system"), lambda: count(web) > 10), (("remove", "system"), lambda: count(web) == 2)):
+        site.admin("authority", *words)
+        eventually(lambda: reads(web) and is_done())
+        assert own in (web.folder / "ca.crt").read_text()
+
+
+def test_a_machine_learns_a_new_authority_of_the_deployment():
+    """No setting is stored."""
+    with Deployment() as site:
+        site.start().client(EAST).create_secret(Name="app/db", SecretString="first")
+        web = site.enrol("web")
+        site.ca.write_text(site.ca.read_text() + site.company.root.pem)
+        becomes(site, web="outdated")
+        follows(site, web, "web")
+        assert count(web) == 2
+
+
+def test_the_agent_of_an_idle_machine_follows(site):
+    web = site.enrol("web")
+    site.publish(site.new, site.old)
+    with subprocess.Popen([BINARY, "agent", "--socket", site.folder / "agent", "--state", site.folder / "state"], env=web.env) as agent:
+        try:
+            becomes(site, web="current")
+        finally:
+            agent.terminate()
+
+
+def test_a_region_has_its_own_url(site):
+    site.new.targets = [site.port_of(WEST)]
+    site.admin("config", "set", f"api.public_url={site.new.url}", "--region", WEST)
+    eventually(lambda: site.admin("console", at=WEST).startswith(site.new.url))
+    eventually(lambda: site.enrol(f"web{time.time_ns()}").settings()["endpoints"] == [f"{EAST}={site.old.url}", f"{WEST}={site.new.url}"])
+
+
+def test_an_undo_leaves_the_endpoint_alone(site):
+    site.admin("config", "set", f"backup.target={site.folder}/backups")
+    (site.folder / "backups").mkdir(exist_ok=True)
+    eventually(lambda: subprocess.run([BINARY, "backup", "create", "--config", site.config(EAST)], capture_output=True).returncode == 0, 60, 0.5)
+    time.sleep(1)
+    moment = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    time.sleep(1)
+    site.admin("authority", "add", site.company.path)
+    done = subprocess.run([BINARY, "backup", "undo", "settings", "--at", moment, "--yes", "--config", site.config(EAST)],
+                          capture_output=True, text=True)
+    assert "can lock clients out" in done.stdout + done.stderr, done
+    assert [row["id"] for row in json.loads(site.admin("authority", "list", "--json"))["authorities"]].count(site.company.id) == 1
+
+
+@pytest.mark.parametrize("setting, reason", [
+    ("api.public_url=secrets.example.com", "must be https://HOST"), ("api.public_url=https://a.example.com/path", "without a path"),
+    ("api.public_url=https://a:b@example.com", "password"), ("api.public_url=https://us-east-1.redoubt", "must be https://HOST"),
+    ("api.public_url=" + ",".join(f"https://127.0.0.{n}" for n in range(2, 7)), "at most four"), ("authority.0123456789abcdef=AAAA", "authority add")])
+def test_bad_values(setting, reason):
+    with Deployment() as site:
+        assert reason in site.start().refusal("config", "set", setting)
