@@ -436,6 +436,11 @@ enum errc lockout_check_key(struct lockout_checker *checker, const struct view *
     memcpy(ret_arn, check.arn, sizeof(check.arn));
     if (code == OK && checker->fault == POLICY_SOUND) {
         check_key_policy(&check, key->grants > 0, ret);
+    } else if (code == OK) {
+        ret->kind = LOCKOUT_READS;
+        (void)snprintf(ret->why, sizeof(ret->why),
+                       "Its key policy cannot be evaluated, so it allows nothing. %s",
+                       policy_fault_sentence(checker->fault));
     }
     return code == OK ? checker->principals.code : code;
 }

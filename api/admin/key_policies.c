@@ -78,6 +78,7 @@ static enum errc list_locked_keys(struct task *task) {
                                     PAGE_SCAN + LIMIT_KEY_REGIONS);
 
     if (code == OK) {
+        view_spare_cache(task->view);
         code = in->after[0] != '\0'
                    ? view_each_key_behind(task->view, after.account, after.name, list_key, &listing)
                    : view_each_key(task->view, NULL, "", list_key, &listing);

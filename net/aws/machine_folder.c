@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOCK_FILE "lock"
@@ -197,7 +198,13 @@ static enum errc replace(const char *folder, const char *name, enum key_file_kin
     if (code == OK && content->len == 0) {
         return folder_remove(path, err);
     }
-    return code == OK ? key_file_replace(path, kind, content->data, content->len, err) : code;
+    const bool is_new = code == OK && access(path, F_OK) != 0;
+
+    code = code == OK ? key_file_replace(path, kind, content->data, content->len, err) : code;
+    if (code == OK && is_new && kind == KEY_FILE_PUBLIC) {
+        (void)chmod(path, 0644); /* the agent's umask would hide the file from other users */
+    }
+    return code;
 }
 
 enum errc machine_authorities_write(const char *folder, const struct buf *authorities,

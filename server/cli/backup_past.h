@@ -35,7 +35,7 @@ struct backup_past {
 };
 
 MUSTCHECK enum errc backup_past_open(struct backup_past *past, struct err *err);
-/* Call this in any case. It works like backup_source_close. */
+/* Call this even if backup_past_open has failed. It returns `code`, like backup_source_close. */
 MUSTCHECK enum errc backup_past_close(struct backup_past *past, enum errc code, struct err *err);
 
 /* Returns the time of the rebuilt state. */
@@ -55,7 +55,7 @@ void live_page_release(Redoubt__RestoreItems **page);
 /* Sets past->live. */
 MUSTCHECK enum errc backup_past_read_groups(struct backup_past *past, struct server *server,
                                             struct err *err);
-/* The result borrows from `past`. */
+/* The result points into `past`, and is valid until backup_past_close. */
 struct past_source backup_past_secrets(const struct backup_past *past);
 
 #endif

@@ -34,7 +34,7 @@ struct backup_source {
     const char *from;         /* the target, or NULL for [backup] target */
     const char *recovery_key; /* a private key's file, or NULL to use [keys] root_key */
     const char *former_key;   /* a further root key's file, or NULL */
-    /* A child of the server gets the server's keys instead of reading any, or else this is NULL. */
+    /* If the server has started this process, its request holds the root keys. Otherwise NULL. */
     const struct child_request *request;
 
     struct keyring *keyring;

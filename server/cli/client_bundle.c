@@ -6,6 +6,7 @@
 #include "server/command/members.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 
 enum errc client_bundle_fetch(struct server *server, json_t **ret, struct err *err) {
     AUTO(json_text_release) json_t *request = MEMBERS("how", "here");
@@ -27,8 +28,8 @@ bool client_bundle_store(struct server *server, char out[PATH_MAX]) {
     }
     if (client_bundle_fetch(server, &response, &why) == OK &&
         tls_authorities_write(member_text(response, "authorities"), &pem, &why) == OK &&
-        pem.len > 0) {
-        (void)!key_file_replace(path, KEY_FILE_PUBLIC, pem.data, pem.len, &why);
+        pem.len > 0 && key_file_replace(path, KEY_FILE_PUBLIC, pem.data, pem.len, &why) == OK) {
+        (void)chmod(path, 0644); /* the umask would hide a new file from other users */
     }
     return realpath(path, out) != NULL;
 }

@@ -16,7 +16,7 @@ struct undo {
 
     json_t *rows;     /* the plan, in the format of undo_plan.h */
     json_t *failures; /* rows of the plan that the server has refused after all */
-    int64_t began_ms; /* by the region's clock, the last time before the first change; else 0 */
+    int64_t began_ms; /* the region's time just before the first change; 0 until then */
 
     struct undo_plan plan;
     struct name_place *secrets; /* the secrets that differ */

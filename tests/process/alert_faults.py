@@ -22,6 +22,7 @@ from clients import Sdk
 from clock import Clock
 from cluster import Cluster, eventually, wait_in_sync
 from functions import Functions, Template
+from public_endpoint import Deployment
 from releases import release_binary
 from runbook import region_command
 from settings import edit
@@ -180,6 +181,25 @@ def redoubt(watch):
         watch.expect(f"ReloadRefused {EAST}")
         cluster.config(EAST).write_text(settings)
         install(ending_in(15))
+        watch.expect()
+
+
+@story
+def clients_cannot_come_in(watch):
+    """The balancer stops, and returns with one of two nodes. The other node then starts with a certificate that clients do not trust."""
+    with Deployment([EAST, WEST]) as site:
+        watch.begin(site.start().publish(site.old))
+        site.old.targets = []
+        watch.expect(f"PublicUrlFailing {EAST}", f"PublicUrlFailing {WEST}")
+        site.old.targets = [site.port_of(EAST)]
+        watch.expect(f"NodeUnreached {WEST}")
+        site.stop(WEST)
+        for source, path in zip(site.company.issue("127.0.0.2"), site.files(WEST)):
+            shutil.copyfile(source, path)
+        site.start(WEST, wait=False)
+        watch.expect(f"CertificateUnfit {WEST}")
+        site.admin("authority", "add", site.company.path)
+        site.old.targets.append(site.port_of(WEST))
         watch.expect()
 
 

@@ -285,6 +285,21 @@ def test_a_trust_anchor_returns_with_its_revocation_list(cluster):
     assert (api.list_trust_anchors()["trustAnchors"], api.list_crls()["crls"], api.list_profiles()["profiles"]) == ([anchor], [crl], [profile])
 
 
+def test_the_plan_names_every_change_of_access(cluster):
+    iam = cluster.client(EAST, service="iam")
+    trust = {"Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ec2.amazonaws.com"}}]}
+    iam.create_role(RoleName="long", AssumeRolePolicyDocument=json.dumps(trust), MaxSessionDuration=7200)
+    iam.create_instance_profile(InstanceProfileName="long")
+    iam.add_role_to_instance_profile(InstanceProfileName="long", RoleName="long")
+    arn = iam.create_open_id_connect_provider(Url="https://id.example.com", ThumbprintList=["a" * 40])["OpenIDConnectProviderArn"]
+    at = moment(cluster)
+    iam.update_role(RoleName="long", MaxSessionDuration=3600)
+    iam.remove_role_from_instance_profile(InstanceProfileName="long", RoleName="long")
+    iam.update_open_id_connect_provider_thumbprint(OpenIDConnectProviderArn=arn, ThumbprintList=["b" * 40])
+    plan = groups.run(cluster, EAST, "backup", "undo", "identities", "--at", at, "--dry-run").stdout
+    assert all(text in plan for text in ("from 3600 to 7200 seconds", "+ role long", f"+ thumbprint {'a' * 40}")) and "or the like" not in plan, plan
+
+
 def test_a_region_by_itself_restores_its_own_keys_and_secrets():
     with Cluster([EAST]) as cluster:
         backups.configure(cluster, EAST, target=cluster.data / "target")

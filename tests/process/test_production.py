@@ -18,6 +18,7 @@ import page
 from cluster import eventually
 from debian import PACKAGING, USER, Machines
 from manual import sections
+from name_server import NameServer
 from test_packages import Reader, at_once
 from tools import find_aws_cli
 
@@ -51,9 +52,10 @@ class Syslog(threading.Thread):
 
 
 class Site:
-    def __init__(self, machines, reader, folder, has_witness):
+    def __init__(self, machines, reader, folder, has_witness, dns):
+        """Without `dns`, a name server, all names are in /etc/hosts."""
         self.machines, self.reader, self.folder, self.balancer = machines, reader, folder, machines["lb1"]
-        self.has_witness = has_witness
+        self.has_witness, self.dns = has_witness, dns
         self.clock, self.counter, self.passwords, self.key = clock.Clock(folder / "clock"), 0, {"first"}, {}
 
     def variables(self, **more):
@@ -63,8 +65,14 @@ class Site:
     def prepare(self, name):
         """Does what the page assumes, and lets the machine's service take the test's clock."""
         machine = self.machines[name]
-        with machine.path("etc/hosts").open("a") as hosts:
-            hosts.write(f"{self.balancer.address} secrets.example.com db1\n{self.machines.network.subnet}.254 logs1\n")
+        gateway = f"{self.machines.network.subnet}.254"
+        if self.dns:
+            self.dns.names.update({name: machine.address, "logs1": gateway, **dict.fromkeys(("secrets.example.com", "db1"), self.balancer.address)})
+            machine.path("etc/hosts").write_text("127.0.0.1 localhost\n")
+            machine.path("etc/resolv.conf").write_text(f"nameserver {gateway}\n")
+        else:
+            with machine.path("etc/hosts").open("a") as hosts:
+                hosts.write(f"{self.balancer.address} secrets.example.com db1\n{gateway} logs1\n")
         for unit in ("redoubt", "haproxy"):
             machine.path(f"etc/systemd/system/{unit}.service.d").mkdir()
             machine.path(f"etc/systemd/system/{unit}.service.d/clock.conf").write_text(f"[Service]\nEnvironment={self.variables()}\n")
@@ -79,12 +87,12 @@ class Site:
         text = PAGE[heading].replace("10.0.0.10", self.balancer.address).replace("10.0.0.0", f"{self.machines.network.subnet}.0")
         return self.reader.follow(text.replace("eu-west-1=europe1", "eu-west-1=witness@europe1") if self.has_witness else text)
 
-    def write_files_of_balancer(self):
+    def write_files_of_balancer(self, nodes=NODES):
         def listing(text, old, line):
-            names = NODES[:-1] if self.has_witness and "server" in old else NODES
+            names = nodes[:-1] if self.has_witness and "server" in old else nodes
             return re.sub(rf"(?m)(^{old}.*\n)+", "".join(line.format(name) for name in names), text)
         authority = self.machines["east1"].path("etc/redoubt/ca.crt").read_text()
-        files = {"haproxy/redoubt-ca.crt": authority, "prometheus/alerts.yml": (PACKAGING / "monitoring/alerts.yml").read_text(),
+        files = {"prometheus/alerts.yml": (PACKAGING / "monitoring/alerts.yml").read_text(),
                  "haproxy/haproxy.cfg": listing((PACKAGING / "balancers/haproxy.cfg").read_text(), "    server ", "    server {0} {0}:7400\n"),
                  "prometheus/prometheus.yml": listing((PACKAGING / "monitoring/prometheus.yml").read_text(), " {10}- ", "          - {0}:7700\n")}
         for name, text in files.items():
@@ -203,15 +211,16 @@ def set_up(site):
 
 
 @contextlib.contextmanager
-def deployment(folder, has_witness=False):
+def deployment(folder, has_witness=False, has_dns=False, spare=()):
     for name in ("share", "clock"):
         (folder / name).mkdir()
         (folder / name).chmod(0o777)
     tools, faketime = pathlib.Path(find_aws_cli()).parents[1], pathlib.Path(clock.library()).parent
     shared = {"/var/backups/redoubt": folder / "share", "/mnt/clock": folder / "clock", tools: tools, faketime: faketime}
-    with Machines([*NODES, "lb1", "web1"], None, *PACKAGES, shared=shared) as machines, Reader(machines) as reader:
-        site, syslog = Site(machines, reader, folder, has_witness), Syslog(f"{machines.network.subnet}.254")
-        with syslog.server:
+    with Machines([*NODES, "lb1", "web1", *spare], None, *PACKAGES, shared=shared) as machines, Reader(machines) as reader:
+        syslog = Syslog(gateway := f"{machines.network.subnet}.254")
+        with syslog.server, NameServer(gateway, 53) if has_dns else contextlib.nullcontext() as dns:
+            site = Site(machines, reader, folder, has_witness, dns)
             at_once(site.prepare, machines)
             set_up(site)
             yield site, syslog

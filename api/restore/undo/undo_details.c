@@ -88,15 +88,6 @@ static void describe_text(json_t *row, const char *title, const char *next, cons
     }
 }
 
-static bool has_text(char *const *texts, size_t n, const char *text) {
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(texts[i], text) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* These macros read a member of a record that may be NULL. */
 #define OF(record, member)   ((record) != NULL ? (record)->member : NULL)
 #define LIST(record, member) OF(record, member), ((record) != NULL ? (record)->n_##member : 0)
@@ -104,10 +95,10 @@ static bool has_text(char *const *texts, size_t n, const char *text) {
 static void describe_list(json_t *row, const char *title, char *const *next, size_t n_next,
                           char *const *now, size_t n_now) {
     for (size_t i = 0; i < n_next; i++) {
-        describe_text(row, title, has_text(now, n_now, next[i]) ? NULL : next[i], NULL);
+        describe_text(row, title, list_has(now, n_now, next[i]) ? NULL : next[i], NULL);
     }
     for (size_t i = 0; i < n_now; i++) {
-        describe_text(row, title, NULL, has_text(next, n_next, now[i]) ? NULL : now[i]);
+        describe_text(row, title, NULL, list_has(next, n_next, now[i]) ? NULL : now[i]);
     }
 }
 
@@ -167,7 +158,7 @@ static void describe_groups(const struct undo_plan *plan, json_t *row, char sign
     for (size_t i = 0; user != NULL && i < user->n_group_ids; i++) {
         const struct undo_slot *group = slot_of_group(plan, user->group_ids[i]);
 
-        if (!has_text(LIST(other, group_ids), user->group_ids[i])) {
+        if (!list_has(LIST(other, group_ids), user->group_ids[i])) {
             undo_row_add(row, "%c group %s", sign,
                          group != NULL && group->now != NULL ? group->now->entry->group->name
                                                              : user->group_ids[i]);
@@ -182,6 +173,41 @@ static const char *document_in_force(const Redoubt__ManagedPolicy *policy) {
         }
     }
     return NULL;
+}
+
+static void describe_seconds(json_t *row, const char *title, uint32_t next, uint32_t now) {
+    if (next != now) {
+        undo_row_add(row, "Its %s changes from %u to %u seconds.", title, now, next);
+    }
+}
+
+static void describe_mappings(json_t *row, char sign, const Redoubt__AnywhereProfile *profile,
+                              const Redoubt__AnywhereProfile *other) {
+    for (size_t i = 0; i < profile->n_mappings; i++) {
+        const Redoubt__AttributeMapping *mapping = profile->mappings[i], *same = NULL;
+
+        for (size_t k = 0; k < other->n_mappings; k++) {
+            same = texts_are_equal(other->mappings[k]->field, mapping->field) ? other->mappings[k]
+                                                                              : same;
+        }
+        for (size_t k = 0; k < mapping->n_specifiers; k++) {
+            if (!list_has(LIST(same, specifiers), mapping->specifiers[k])) {
+                undo_row_add(row, "%c session tag %s/%s", sign, mapping->field,
+                             mapping->specifiers[k]);
+            }
+        }
+    }
+}
+
+static void describe_sessions(json_t *row, const Redoubt__AnywhereProfile *next,
+                              const Redoubt__AnywhereProfile *now) {
+    describe_seconds(row, "longest session", next->duration_seconds, now->duration_seconds);
+    describe_mappings(row, '+', next, now);
+    describe_mappings(row, '-', now, next);
+    if (next->accepts_session_name != now->accepts_session_name) {
+        undo_row_add(row, "Callers %s choose a session's name.",
+                     next->accepts_session_name ? "may" : "may not");
+    }
 }
 
 static void describe_anywhere(json_t *row, unsigned kind, const Redoubt__DirectoryEntry *next,
@@ -207,6 +233,15 @@ static void describe_anywhere(json_t *row, unsigned kind, const Redoubt__Directo
                       LIST(was, managed_policy_arns));
         describe_document(row, "session policy", "", profile->session_policy,
                           OF(was, session_policy));
+        if (was != NULL) {
+            describe_sessions(row, profile, was);
+        }
+    } else if (kind == DIRECTORY_REVOCATION_LIST && now != NULL &&
+               (next->revocation_list->data.len != now->revocation_list->data.len ||
+                !digest_equal(next->revocation_list->data.data, now->revocation_list->data.data,
+                              now->revocation_list->data.len))) {
+        undo_row_add(row, "It gets its former content, so certificates that were revoked since are "
+                          "accepted again.");
     } else if (kind == DIRECTORY_TRUST_ANCHOR && now != NULL &&
                !texts_are_equal(next->trust_anchor->certificates,
                                 now->trust_anchor->certificates)) {
@@ -227,6 +262,11 @@ static void describe_entry(const struct undo_plan *plan, json_t *row, unsigned k
         describe_document(row, "trust policy", "", next->role->trust_policy,
                           now != NULL ? now->role->trust_policy : NULL);
         DESCRIBE_TAGS(row, next->role, OF(now, role));
+        describe_seconds(row, "longest session", next->role->max_session_seconds,
+                         (now != NULL ? now : next)->role->max_session_seconds);
+    } else if (kind == DIRECTORY_INSTANCE_PROFILE) {
+        describe_text(row, "role", next->instance_profile->role,
+                      now != NULL ? now->instance_profile->role : NULL);
     } else if (kind == DIRECTORY_POLICY) {
         describe_document(row, "statement", "", document_in_force(next->policy),
                           document_in_force(OF(now, policy)));
@@ -243,6 +283,8 @@ static void describe_entry(const struct undo_plan *plan, json_t *row, unsigned k
     } else if (kind == DIRECTORY_OPEN_ID_PROVIDER) {
         describe_list(row, "audience", LIST(next->open_id_provider, client_ids),
                       LIST(OF(now, open_id_provider), client_ids));
+        describe_list(row, "thumbprint", LIST(next->open_id_provider, thumbprints),
+                      LIST(OF(now, open_id_provider), thumbprints));
     } else if (kind == DIRECTORY_SETTINGS) {
         describe_missing_pairs(row, "+ ", LIST(next->settings, values),
                                LIST(OF(now, settings), values));

@@ -22,16 +22,7 @@ static bool was_withdrawn(const struct undo_plan *plan, const char *id, int64_t 
 }
 
 struct undo_slot *identity_parent(const struct undo_plan *plan, const struct undo_slot *slot) {
-    const Redoubt__DirectoryEntry *entry = (slot->then != NULL ? slot->then : slot->now)->entry;
-
-    if (slot->kind == DIRECTORY_ACCESS_KEY) {
-        return slot_of_owner(plan, entry->access_key);
-    }
-    return slot->kind == DIRECTORY_REVOCATION_LIST
-               ? slot_of_entry(plan, DIRECTORY_TRUST_ANCHOR,
-                               entry->revocation_list->resource->account,
-                               entry->revocation_list->trust_anchor_id)
-               : NULL;
+    return slot_of_parent(plan, (slot->then != NULL ? slot->then : slot->now)->entry);
 }
 
 /* --- an entry's dependencies --- */

@@ -42,21 +42,14 @@ void names_link(struct undo_plan *plan) {
 static void drop_members(struct undo_plan *plan, const Redoubt__UserGroup *group) {
     for (size_t i = 0; group->members > 0 && i < plan->n_slots; i++) {
         struct undo_slot *slot = &plan->slots[i];
-        const size_t n = slot->kind == DIRECTORY_USER && slot->now != NULL
-                             ? slot->now->entry->user->n_group_ids
-                             : 0;
-        size_t at = 0;
+        const Redoubt__User *user =
+            slot->kind == DIRECTORY_USER && slot->now != NULL ? slot->now->entry->user : NULL;
 
-        while (at < n && strcmp(slot->now->entry->user->group_ids[at], group->id) != 0) {
-            at++;
-        }
-        if (at < n) {
+        if (user != NULL && list_has(user->group_ids, user->n_group_ids, group->id)) {
             Redoubt__RestoreItem *item = message_copy(&slot->now->base);
-            Redoubt__User *user = item->entry->user;
 
-            free(user->group_ids[at]);
-            memmove(user->group_ids + at, user->group_ids + at + 1,
-                    (--user->n_group_ids - at) * sizeof(char *));
+            list_change(&item->entry->user->group_ids, &item->entry->user->n_group_ids, group->id,
+                        -1);
             describe_change(plan, slot_report(plan, slot, UNDO_CHANGED), item, slot->now);
             entry_replace(plan, slot, item);
             slots_may_flush(plan);

@@ -105,12 +105,9 @@ static Redoubt__DirectoryEntry *edit(struct undo_plan *plan, struct undo_slot *s
         }                                                                                          \
     } while (0)
 
-static void list_change(char ***texts, size_t *n, const char *text, int by) {
-    size_t at = 0;
+void list_change(char ***texts, size_t *n, const char *text, int by) {
+    const size_t at = iam_text_index(*texts, *n, text);
 
-    while (at < *n && strcmp((*texts)[at], text) != 0) {
-        at++;
-    }
     if (by > 0 && at == *n) {
         list_add(texts, n, text);
     } else if (by < 0 && at < *n) {
@@ -143,16 +140,20 @@ static void count_references(struct undo_plan *plan, const Redoubt__DirectoryEnt
     }
 }
 
-static void list_references(struct undo_plan *plan, const Redoubt__DirectoryEntry *entry, int by) {
-    Redoubt__DirectoryEntry *other = NULL;
-
+struct undo_slot *slot_of_parent(const struct undo_plan *plan,
+                                 const Redoubt__DirectoryEntry *entry) {
     if (IS(entry, ACCESS_KEY)) {
-        other = edit(plan, slot_of_owner(plan, entry->access_key));
-    } else if (IS(entry, REVOCATION_LIST)) {
-        other = edit(plan, slot_of_entry(plan, DIRECTORY_TRUST_ANCHOR,
-                                         entry->revocation_list->resource->account,
-                                         entry->revocation_list->trust_anchor_id));
+        return slot_of_owner(plan, entry->access_key);
     }
+    return IS(entry, REVOCATION_LIST) ? slot_of_entry(plan, DIRECTORY_TRUST_ANCHOR,
+                                                      entry->revocation_list->resource->account,
+                                                      entry->revocation_list->trust_anchor_id)
+                                      : NULL;
+}
+
+static void list_references(struct undo_plan *plan, const Redoubt__DirectoryEntry *entry, int by) {
+    Redoubt__DirectoryEntry *other = edit(plan, slot_of_parent(plan, entry));
+
     if (other != NULL && IS(other, USER)) {
         list_change(&other->user->access_key_ids, &other->user->n_access_key_ids,
                     entry->access_key->id, by);

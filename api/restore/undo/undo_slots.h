@@ -1,7 +1,9 @@
-/* The planner's copy of both states, and the parts that its files share (undo_plan.h). */
+/* Declarations that the files behind undo_plan.h share. They compare the backup's state with the
+ * present one name by name, and a *slot* holds everything that is known about one name. */
 #ifndef API_RESTORE_UNDO_UNDO_SLOTS_H
 #define API_RESTORE_UNDO_UNDO_SLOTS_H
 
+#include "api/iam/iam_directory.h"
 #include "api/restore/undo/undo_plan.h"
 #include "state/commands/state.h"
 
@@ -16,11 +18,11 @@ struct undo_slot {
     /* A user or a group that has been renamed links two slots: `holder` has the identity of `then`
      * now, and `original` had the identity of `now` at the restored time. */
     struct undo_slot *holder, *original;
-    bool is_done;    /* the planner has decided about this slot */
+    bool is_done;    /* the plan already says what happens to this name */
     bool is_stuck;   /* the item was kept or refused, so nothing that needs it can return */
-    bool is_kept;    /* it is stuck because somebody wants it so */
+    bool is_kept;    /* it is stuck because an administrator withdrew it on purpose */
     bool is_revived; /* the plan restores this key, or one of its aliases */
-    bool is_dirty;   /* the next batch has the slot */
+    bool is_dirty;   /* the next batch of changes must write this item */
     bool is_new;     /* the item is created by the next batch, so it needs its secret */
     bool was_there;  /* the server has an item with the digest `expected` before the next batch */
     uint8_t expected[DIGEST_SIZE];
@@ -31,17 +33,17 @@ struct undo_slot *slot_find(const struct undo_plan *plan, const char *fmt, ...) 
 struct undo_slot *slot_of_entry(const struct undo_plan *plan, enum directory_kind kind,
                                 const char *account, const char *name);
 
-/* Returns true if the slot is selected, and the planner has not decided about it. */
+/* Returns true if the slot is selected, and the plan does not cover it yet. */
 bool slot_is_due(const struct undo_slot *slot);
-/* Must precede every change of slot->now. */
+/* Call this before every change of slot->now, so that the next batch includes the change. */
 void slot_touch(struct undo_plan *plan, struct undo_slot *slot);
-/* Takes `item`, which is NULL for a deletion. */
+/* Sets slot->now, and takes ownership of `item`. NULL stands for a deletion. */
 void slot_replace(struct undo_plan *plan, struct undo_slot *slot, Redoubt__RestoreItem *item);
 /* Ends the batch if it is large. Call this only when the planned state is consistent. */
 void slots_may_flush(struct undo_plan *plan);
 bool items_are_equal(const Redoubt__RestoreItem *a, const Redoubt__RestoreItem *b);
 
-/* The properties of an item that the planner needs for every kind. */
+/* Items of every kind have these properties. */
 struct item_facts {
     const char *account;
     const char *label; /* the name that a person types */
@@ -49,7 +51,7 @@ struct item_facts {
     int64_t created_ms;
     struct item_place place; /* holds the texts of a key, an alias or a grant */
 };
-/* The result borrows from `item`. */
+/* The pointers in *ret point into `item`. */
 void item_facts_read(const Redoubt__RestoreItem *item, struct item_facts *ret);
 
 /* Appends a row for the slot to the plan, and returns the row, which is borrowed. */
@@ -57,7 +59,7 @@ json_t *slot_report(struct undo_plan *plan, const struct undo_slot *slot, const 
 /* Reports the slot as kept or refused, with the reason. Returns false. */
 bool slot_leave(struct undo_plan *plan, struct undo_slot *slot, const char *outcome,
                 const char *fmt, ...) PRINTF_LIKE(4, 5);
-/* Plans the slot's return, unless the planner has decided about it. */
+/* Plans to restore the backup's item, unless the plan already covers the slot. */
 void slot_restore(struct undo_plan *plan, struct undo_slot *slot);
 /* Restores `needed` for the sake of `slot`, even if it is not selected. If that fails, the function
  * refuses `slot` and returns false. `needed` may be NULL. */
@@ -93,6 +95,14 @@ struct undo_slot *slot_of_policy(const struct undo_plan *plan, const char *arn);
 struct undo_slot *slot_of_group(const struct undo_plan *plan, const char *id);
 /* Returns the slot of the user or account that an access key names. */
 struct undo_slot *slot_of_owner(const struct undo_plan *plan, const Redoubt__AccessKey *key);
+/* Returns the slot of an access key's owner, or of a CRL's trust anchor. Returns NULL otherwise. */
+struct undo_slot *slot_of_parent(const struct undo_plan *plan,
+                                 const Redoubt__DirectoryEntry *entry);
+static inline bool list_has(char *const *texts, size_t n, const char *text) {
+    return iam_text_index(texts, n, text) < n;
+}
+/* Adds a copy of `text` to the list if `by` is positive, and otherwise removes the text. */
+void list_change(char ***texts, size_t *n, const char *text, int by);
 /* Gives `entry` the counts and lists that other entries maintain in `present`, which may be NULL.
  */
 void entry_keep_references(Redoubt__DirectoryEntry *entry, const Redoubt__DirectoryEntry *present);

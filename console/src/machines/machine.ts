@@ -8,6 +8,7 @@ export interface Machine {
   arn: string;
   role: string;
   state: string;
+  endpoint_state?: string;
   address?: string;
   enrolled_ms?: number;
   renewed_ms?: number;
@@ -40,6 +41,9 @@ function isOverdue({ renewed_ms: renewed = 0, expires_ms: expires }: Machine, no
 export function healthOf(machine: Machine, now: number): Health {
   if (machine.state === "enrolled" && isOverdue(machine, now)) {
     return { tone: "warn", title: "Renewal overdue", advice: "Run redoubt machine renew on the machine before its certificate expires." };
+  }
+  if (machine.state === "enrolled" && machine.endpoint_state === "outdated") {
+    return { tone: "warn", title: "Outdated", advice: "It lacks a new URL or authority. Run redoubt machine renew on the machine." };
   }
   return STATES.get(machine.state) ?? { tone: "plain", title: machine.state };
 }

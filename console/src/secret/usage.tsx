@@ -28,21 +28,22 @@ const KINDS = [
   { name: "aws", title: "AWS CLI", about: "Any AWS SDK works too, with this endpoint." },
 ] as const;
 
-/** Returns the URLs of the other nodes, with those of the selected region first. It returns none if this page came through a balancer. */
-function useOtherNodes(): string[] {
+/** Returns the public URL, or else this page's origin. If that is a node's, the other nodes' URLs follow, with those of the selected region first. */
+function useEndpoints(): string[] {
   const { region } = useSession();
   const call = useCall();
   const enabled = useMay("redoubt:ListEndpoints");
-  const listed = useQuery((signal) => call<{ endpoints: string }>("redoubt.ListEndpoints", {}, { signal }), [region], { enabled });
+  const listed = useQuery((signal) => call<{ endpoints: string; public_urls?: string }>("redoubt.ListEndpoints", {}, { signal }), [region], { enabled });
+  const urlOf = (entry: string) => entry.slice(entry.indexOf("=") + 1).replace(/\/+$/, "");
+  const [first] = listed.value?.public_urls?.split(",") ?? [];
   const entries = listed.value?.endpoints.split(",") ?? [];
-  const ordered = [...entries.filter((entry) => entry.startsWith(`${region}=`)), ...entries];
-  const urls = new Set(ordered.map((entry) => entry.slice(entry.indexOf("=") + 1).replace(/\/+$/, "")));
-  return urls.delete(location.origin) ? [...urls] : [];
+  const urls = new Set([...entries.filter((entry) => entry.startsWith(`${region}=`)), ...entries].map(urlOf));
+  return first ? [urlOf(first)] : [location.origin, ...(urls.delete(location.origin) ? urls : [])];
 }
 
 export function UsageCard({ secret }: { secret: Description }) {
   const { region, account } = useSession();
-  const others = useOtherNodes();
+  const [endpoint = location.origin, ...others] = useEndpoints();
   const [chosen, setChosen] = useState<(typeof KINDS)[number]>(KINDS[0]);
   const choices = KINDS.map((kind) => (
     <Button key={kind.name} kind="quiet" small aria-pressed={kind === chosen} onClick={() => setChosen(kind)}>
@@ -52,7 +53,7 @@ export function UsageCard({ secret }: { secret: Description }) {
   return (
     <Card title="Use this secret" actions={choices}>
       <div class="stack tight">
-        <CodeBlock text={commandsFor(secret, { endpoint: location.origin, others, region, account })[chosen.name]} label="Copy the command" />
+        <CodeBlock text={commandsFor(secret, { endpoint, others, region, account })[chosen.name]} label="Copy the command" />
         <small class="muted usage-note">{chosen.about}</small>
         {chosen.name === "aws" && others.length > 0 && (
           <small class="muted">This URL leads to one node. In production, use the name of a load balancer before all nodes.</small>

@@ -45,7 +45,8 @@ groups:
       - alert: RedoubtNodeNotReady
         expr: |
           redoubt:node and on (job, instance) redoubt_node_ready == 0
-          unless on (job, instance) (redoubt_node_sealed == 1 or redoubt_node_outdated == 1 or redoubt_node_stuck == 1 or redoubt_store_damaged == 1)
+          unless on (job, instance) (redoubt_node_sealed == 1 or redoubt_node_outdated == 1 or redoubt_node_stuck == 1 or redoubt_store_damaged == 1
+            or redoubt_api_certificate_unfit == 1)
         for: 5m
         labels:
           severity: warning
@@ -263,6 +264,41 @@ groups:
           runbook: docs/nodes.md#replace-certificates
           summary: Node {{ $labels.instance }} has refused its new {{ $labels.certificate }} certificate, and still uses the old one.
           description: The log event server.certificate_kept gives the reason. Correct the files before the node restarts.
+
+      - alert: RedoubtCertificateUnfit
+        expr: (redoubt_api_certificate_unfit == 1) * on (job, instance) group_left (region) redoubt:node
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: certificate_unfit
+          runbook: docs/endpoint.md#add-a-node
+          summary: Clients would refuse the certificate of node {{ $labels.instance }}, so it gets no requests.
+          description: Give it a certificate that clients accept. `redoubt status` says what is wrong with the present one.
+
+      - alert: RedoubtPublicUrlFailing
+        expr: |
+          max by (job, region) (
+            (redoubt_public_url_failing == 1 unless on (job, instance) redoubt_node_ready == 0) * on (job, instance) group_left (region) redoubt:node)
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          problems: public_url_failing
+          runbook: docs/reference/endpoint.md#the-checks-of-the-url
+          summary: Calls to the public URL fail in {{ $labels.region }}.
+          description: Clients probably fail too. `redoubt status` says whether the name, the certificate or the route is at fault.
+
+      - alert: RedoubtNodeUnreached
+        expr: (redoubt_public_url_unreached == 1) * on (job, instance) group_left (region) redoubt:node
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: node_unreached
+          runbook: docs/reference/endpoint.md#the-checks-of-the-url
+          summary: The balancer never reaches node {{ $labels.instance }}.
+          description: Clients could not turn to this node in an outage. List it in the balancer, at its present address.
 
       - alert: RedoubtRenewalFailing
         expr: (redoubt_certificate_renewal_failing == 1) * on (job, instance) group_left (region) redoubt:node

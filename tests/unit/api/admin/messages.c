@@ -613,13 +613,16 @@ static const struct pinned_op {
     {"SignOutPerson", "POST /v1/identities/sign-out", "{account:s,user:s,role:s,subject:s}", NULL},
     {"InviteMachine", "POST /v1/machines/invite",
      "{account:s,name:s!,role:s!,first_region:s!,ticket_sha256:s!,lifetime:n!,expires_in:n!}",
-     "{account:s,name:s,arn:s,role:s,state:s,address:s,invited_ms:n,enrolled_ms:n,renewed_ms:n,"
+     "{account:s,name:s,arn:s,role:s,state:s,endpoint_state:s,endpoints:s,authorities:s,address:s,"
+     "invited_ms:n,enrolled_ms:n,renewed_ms:n,"
      "expires_ms:n}"},
     {"ListMachines", "POST /v1/machines/list", "{account:s,after:s}",
-     "{machines:[{account:s,name:s,arn:s,role:s,state:s,address:s,invited_ms:n,enrolled_ms:n,"
+     "{machines:[{account:s,name:s,arn:s,role:s,state:s,endpoint_state:s,endpoints:s,authorities:s,"
+     "address:s,invited_ms:n,enrolled_ms:n,"
      "renewed_ms:n,expires_ms:n}],next:s}"},
     {"RevokeMachine", "POST /v1/machines/revoke", "{account:s,name:s!}",
-     "{account:s,name:s,arn:s,role:s,state:s,address:s,invited_ms:n,enrolled_ms:n,renewed_ms:n,"
+     "{account:s,name:s,arn:s,role:s,state:s,endpoint_state:s,endpoints:s,authorities:s,address:s,"
+     "invited_ms:n,enrolled_ms:n,renewed_ms:n,"
      "expires_ms:n}"},
     {"ListNameReaders", "POST /v1/groups/name-readers", "{group:s!,name:s!}",
      "{readers:[{arn:s,secret:s}],policies:[s],is_partial:b}"},
@@ -637,7 +640,12 @@ static const struct pinned_op {
      "{certificate:s!,request:s!,proof:s!,hosts:s}", "{certificate:s}"},
     {"ReviveCertificate", "POST /v1/certificates/revive",
      "{certificate:s!,request:s!,proof:s!,hosts:s}", "{certificate:s}"},
-    {"ListEndpoints", "POST /v1/endpoints", "{}", "{endpoints:s,missing:s}"},
+    {"ListEndpoints", "POST /v1/endpoints", "{how:s}",
+     "{endpoints:s,missing:s,public_urls:s,moves:s,authorities:s,stored_authorities:s,digest:s}"},
+    {"CheckNodeCertificates", "POST /v1/endpoints/check", "{scope:s!,urls:s,authorities:s}",
+     "{objections:s,missing:s}"},
+    {"CheckCertificate", "POST /v1/certificates/check", "{certificate:s!,how:s}",
+     "{in_use:b,reached_ms:n,reached_since:b}"},
     {"MoveIdentityHome", "POST /v1/identities/move", "{region:s!,how:s}",
      "{home:s,former_home:s,epoch:n,is_moved:b,can_move:b,obstacle:s,source:s,may_lose_changes:b,"
      "missing:s,unreachable:s,left_behind:s}"},
