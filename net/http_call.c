@@ -148,6 +148,7 @@ static enum errc set_authorities(CURL *easy, struct http_connections *kept, cons
 struct calling {
     const struct http_call *call;
     struct http_answer *answer;
+    const char *place;             /* the URL whose host is resolved */
     const struct proxy *proxy;     /* NULL: no proxy */
     struct curl_slist *connect_to; /* owned */
     /* Set if the host is numeric or the URL is trusted. Any address is then allowed. */
@@ -253,22 +254,28 @@ static bool set_server_name(CURL *easy, struct calling *calling, const struct ht
     return is_good;
 }
 
-static char diversion[4 * LIMIT_ADDRESS]; /* in the form of CURLOPT_CONNECT_TO */
+static struct {
+    char place[LIMIT_ADDRESS + 1];
+    char url[LIMIT_ADDRESS + 16]; /* has the address to which calls for `place` connect */
+} diversion;
 
 void http_call_divert(const char *place, const char *address) {
-    char line[sizeof(diversion)];
-
-    (void)snprintf(line, sizeof(line), "%s:%s", place, address);
-    if (strcmp(line, diversion) != 0) { /* a further client of the process changes nothing */
-        memcpy(diversion, line, strlen(line) + 1);
+    if (strcmp(place, diversion.place) != 0) { /* a further client of the process changes nothing */
+        (void)snprintf(diversion.place, sizeof(diversion.place), "%s", place);
+        (void)snprintf(diversion.url, sizeof(diversion.url), "https://%s", address);
     }
 }
 
-static bool set_diversion(CURL *easy, struct calling *calling) {
-    if (diversion[0] == '\0' || calling->connect_to != NULL) {
+static bool set_diversion(CURL *easy, struct calling *calling, const struct http_url *url) {
+    char line[sizeof(diversion.url)];
+
+    if (diversion.place[0] == '\0' || calling->connect_to != NULL ||
+        strcmp(url->host, diversion.place) != 0) {
         return true;
     }
-    calling->connect_to = curl_slist_append(NULL, diversion);
+    (void)snprintf(line, sizeof(line), "::%s", diversion.url + strlen("https://"));
+    calling->place = diversion.url;
+    calling->connect_to = curl_slist_append(NULL, line);
     return calling->connect_to != NULL &&
            curl_easy_setopt(easy, CURLOPT_CONNECT_TO, calling->connect_to) == CURLE_OK;
 }
@@ -360,7 +367,7 @@ static enum errc perform(CURL *easy, const struct calling *calling, struct err *
     char error[CURL_ERROR_SIZE] = "";
     const struct http_call *call = calling->call;
     const struct curl_wait wait = {
-        .place = call->url,
+        .place = calling->place,
         .timeout_ms = call->timeout_ms,
         .connect_ms = call->connect_ms != 0 ? call->connect_ms : LIMIT_FUNCTION_CONNECT_MS,
         .is_cancelled = call->is_cancelled,
@@ -391,7 +398,7 @@ static enum errc perform(CURL *easy, const struct calling *calling, struct err *
 }
 
 enum errc http_call(const struct http_call *call, struct http_answer *ret, struct err *err) {
-    struct calling calling = {.call = call, .answer = ret};
+    struct calling calling = {.call = call, .answer = ret, .place = call->url};
     struct http_url url = {.is_https = false};
     struct curl_slist *headers;
     enum errc code = call->is_url_trusted ? OK : http_url_read(call->url, &url, err);
@@ -410,7 +417,7 @@ enum errc http_call(const struct http_call *call, struct http_answer *ret, struc
     easy = curl_library_new_handle();
     headers = make_headers(call->headers);
     code = easy != NULL && headers != NULL && set_up(easy, &calling, headers) &&
-                   set_tls(easy, &calling, &url, headers) && set_diversion(easy, &calling)
+                   set_tls(easy, &calling, &url, headers) && set_diversion(easy, &calling, &url)
                ? set_authorities(easy, call->connections, url.is_https ? call->ca : NULL, err)
                : err_default(err, ERR_NO_MEMORY);
     if (code == OK) {

@@ -82,9 +82,9 @@ struct http_answer {
  * LIMIT_FUNCTION_ANSWER. `err` says which, and never quotes the server. */
 MUSTCHECK enum errc http_call(const struct http_call *call, struct http_answer *ret,
                               struct err *err);
-/* Makes all later calls of this process for `place` connect to `address` instead. Both have the
- * form HOST:PORT. A command calls this before it starts a thread, to reach the node on its own
- * machine by a name that the node's certificate has. */
+/* Makes all later calls of this process for `place` connect to `address` instead. `place` has the
+ * form of http_url.host, and `address` is HOST:PORT. A command calls this before it starts a
+ * thread, to reach the node on its own machine by a name that the node's certificate has. */
 void http_call_divert(const char *place, const char *address);
 /* Sends a GET without a proxy, to any network. The URL must come from the operator, as that of a
  * node's health check does. */

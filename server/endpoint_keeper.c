@@ -3,6 +3,7 @@
 #include "api/serving/verdict.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/text.h"
 #include "crypto/tls/tls_hosts.h"
 #include "crypto/tls/tls_renewal.h"
 #include "model/levels.h"
@@ -210,7 +211,7 @@ bool endpoint_keeper_update(struct parts *parts, const struct view *view) {
         free(endpoint);
         return false;
     }
-    const bool is_new = former == NULL || strcmp(former->digest, endpoint->digest) != 0;
+    const bool is_new = former == NULL || !texts_are_equal(former->digest, endpoint->digest);
     const bool has_changed = former == NULL || memcmp(former, endpoint, sizeof(*endpoint)) != 0;
 
     board->digest = level >= LEVEL_OF_PUBLIC_ENDPOINT ? strtoull(endpoint->digest, NULL, 16) : 0;

@@ -86,7 +86,7 @@ const struct op op_admin_check_node_certificates = {
     .admin.run = check_nodes,
 };
 
-/* --- what a change drops --- */
+/* --- the names and authorities that a change drops --- */
 
 struct drop {
     const Redoubt__DirectoryEntry *next;

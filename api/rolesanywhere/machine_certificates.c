@@ -6,6 +6,7 @@
  * separately, so that the list of machines can show it. */
 #include "api/rolesanywhere/machine_trust.h"
 #include "base/iso_time.h"
+#include "base/text.h"
 #include "crypto/pki/pki_issue.h"
 #include "crypto/tls/tls_authorities.h"
 #include "model/levels.h"
@@ -270,8 +271,7 @@ static enum errc report_files(struct op_context *context, const void *in_any,
         return err_set(context->err, ERR_VALIDATION,
                        "The lists must have only printable ASCII characters, and no spaces.");
     }
-    if (is_recent && machine->endpoint_digest != NULL &&
-        strcmp(machine->endpoint_digest, in->digest) == 0) {
+    if (is_recent && texts_are_equal(machine->endpoint_digest, in->digest)) {
         return err_set(context->err, ERR_THROTTLING,
                        "The machine has just reported its endpoints. Try again in %d seconds.",
                        FILES_PAUSE_MS / 1000);

@@ -2,6 +2,7 @@
 
 #include "base/folder.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "base/world.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls_authorities.h"
@@ -64,10 +65,10 @@ static enum errc store_trusted(struct update *update, struct err *err) {
     AUTO(secret_fini) struct secret present = {NULL, 0};
     AUTO(buf_fini) struct buf pem;
 
+    buf_init(&pem, LIMIT_PEM);
     if (update->stored.ca == NULL && strcmp(update->trusted, AUTHORITY_SYSTEM) == 0) {
         return OK;
     }
-    buf_init(&pem, LIMIT_PEM);
     const enum errc code = tls_authorities_write(update->trusted, &pem, err);
 
     if (code != OK ||
@@ -395,7 +396,7 @@ static bool has_just_failed(const char *path, const char *digest) {
     return stat(path, &file) == 0 &&
            llabs(world_wall_ms(world_system()) - file.st_mtim.tv_sec * 1000LL) < RETRY_MS &&
            key_file_read(path, KEY_FILE_PUBLIC, HTTP_ASKED, &text, NULL) == OK &&
-           strcmp((const char *)text.data, digest) == 0;
+           texts_are_equal((const char *)text.data, digest);
 }
 
 void machine_endpoints_follow(const struct enrolment *enrolment, const struct machine_route *route,
@@ -411,7 +412,7 @@ void machine_endpoints_follow(const struct enrolment *enrolment, const struct ma
         endpoints->current = (endpoints->current + (i > 0 ? 1 : 0)) % endpoints->n;
         has_answered = fetch_digest(route, digest);
     }
-    if (!has_answered || digest[0] == '\0' || strcmp(digest, enrolment->learned.digest) == 0 ||
+    if (!has_answered || digest[0] == '\0' || texts_are_equal(digest, enrolment->learned.digest) ||
         folder_path(path, enrolment->folder, UNFINISHED_FILE, NULL, NULL) != OK ||
         has_just_failed(path, digest) ||
         machine_folder_lock(enrolment->folder, false, &lock, NULL) != OK) {

@@ -109,6 +109,7 @@ void node_url_local(const struct config *config, char *out, size_t size) {
     char address[SERVER_PLACE_ADDRESS], host[SERVER_PLACE_ADDRESS] = "";
     const char *urls = config->public_url;
     struct public_url url;
+    struct http_url place;
 
     server_place_url(config, out, size);
     server_place_local(config->api_listen, address);
@@ -124,8 +125,9 @@ void node_url_local(const struct config *config, char *out, size_t size) {
         }
     }
     if (host[0] != '\0' &&
-        snprintf(out, size, "https://%s%s", host, strrchr(address, ':')) < (int)size) {
-        http_call_divert(out + strlen("https://"), address);
+        snprintf(out, size, "https://%s%s", host, strrchr(address, ':')) < (int)size &&
+        http_url_read(out, &place, NULL) == OK) {
+        http_call_divert(place.host, address);
     }
 }
 

@@ -80,7 +80,7 @@ def test_a_machine_stays_until_it_reaches_the_new_name(site):
 
 def test_the_move_to_another_authority_in_every_wrong_order(site):
     web, direct, company = site.enrol("web"), site.enrol("direct", "--nodes"), site.company
-    pair = company.issue(OLD)
+    pair = company.issue("unknown.invalid", OLD)
     assert direct.settings()["endpoints"][-1] == f"{EAST}={site.old.url}"
     shell = site.admin("user", "create", "ann", "--policy", "AdministratorAccess", "--env")
     assert f"AWS_ENDPOINT_URL={site.old.url}\n" in shell and site.admin("console").startswith(f"{site.old.url}/console/#link=")
@@ -205,7 +205,8 @@ def test_an_undo_leaves_the_endpoint_alone(site):
 @pytest.mark.parametrize("setting, reason", [
     ("api.public_url=secrets.example.com", "must be https://HOST"), ("api.public_url=https://a.example.com/path", "without a path"),
     ("api.public_url=https://a:b@example.com", "password"), ("api.public_url=https://us-east-1.redoubt", "must be https://HOST"),
-    ("api.public_url=" + ",".join(f"https://127.0.0.{n}" for n in range(2, 7)), "at most four"), ("authority.0123456789abcdef=AAAA", "authority add")])
+    ("api.public_url=" + ",".join(f"https://127.0.0.{n}" for n in range(2, 7)), "at most four"),
+    ("authority.0123456789abcdef=AAAA", "authority add")])
 def test_bad_values(setting, reason):
     with Deployment() as site:
         assert reason in site.start().refusal("config", "set", setting)

@@ -134,7 +134,8 @@ def test_the_page(tmp_path):
             operator.move_a_site("europe1")
             del site.dns.names[OLD]
             site.wait_until_safe()
-            eventually(lambda: "europe1 is UP" in site.balancer.run("sudo journalctl -u haproxy").rpartition("current/europe1 changed its IP")[2], 30, 1)
+            moved = r"(?s)current/europe1 changed its IP from [\d.]+ to [\d.]+\.100.*current/europe1 is UP"
+            eventually(lambda: re.search(moved, site.balancer.run("sudo journalctl -u haproxy")), 30, 1, "the balancer's check at the new address")
         for name in ("east1", "east2", "east3", "east4"):
             site.machines[name].switch_off()
         eventually(lambda: site.machines["web1"].attempt("sudo redoubt secret get app/db#username").stdout.strip() == "app", 60, 1)

@@ -121,8 +121,22 @@ static void test_a_member_of_a_group_is_not_taken_for_the_primary(void **state) 
     lockout_checker_fini(&checker);
 }
 
+static void test_a_key_policy_that_cannot_be_evaluated(void **state) {
+    struct lockout_checker checker = {.region = BENCH_REGION};
+    Redoubt__Key key = REDOUBT__KEY__INIT;
+    char id[] = "1", policy[] = "{", arn[ARN_MAX];
+    struct lockout found;
+
+    key.id = id;
+    key.policy = policy;
+    assert_int_equal(lockout_check_key(&checker, NULL, BENCH_ACCOUNT, &key, 0, arn, &found), OK);
+    assert_int_equal(found.kind, LOCKOUT_READS);
+    lockout_checker_fini(&checker);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_key_policy_that_cannot_be_evaluated),
         cmocka_unit_test_setup_teardown(test_each_policy, bench_setup, bench_teardown),
         cmocka_unit_test_setup_teardown(test_a_member_of_a_group_is_not_taken_for_the_primary,
                                         bench_setup, bench_teardown),

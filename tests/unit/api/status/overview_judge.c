@@ -550,6 +550,49 @@ static void test_settings_and_renewals(void **state) {
     FINDS("(authority_ending)", add_followers(), last->authority_ends_s = NOW_S + 364 * DAY_S);
 }
 
+/* Gives all nodes a public URL that works, and the deployment's own certificate. */
+static void add_endpoint(const char *urls, const char *stored_ids) {
+    add_followers();
+    for (size_t i = 0; i < region.n_nodes; i++) {
+        struct public_report *report = &region.nodes[i].checks.endpoint;
+
+        *report = (struct public_report){.is_there = true,
+                                         .has_tls = true,
+                                         .is_own = true,
+                                         .authority = "deployment",
+                                         .probe.is_known = true};
+        SAY(report->urls, urls);
+        SAY(report->stored_ids, stored_ids);
+    }
+}
+
+static void test_the_public_endpoint(void **state) {
+    struct overview_node_checks *last = &region.nodes[2].checks;
+    struct public_report *first = &region.nodes[0].checks.endpoint;
+
+    FINDS("", add_endpoint("https://a", ""));
+    FINDS("", add_endpoint("", ""));
+    FINDS("(no_public_url)", add_endpoint("", ""), last->endpoint.has_balancer = true);
+    FINDS("(public_url_unchecked)", add_endpoint("https://a", ""),
+          last->endpoint.probe.is_known = false);
+    FINDS("public_url_failing", add_endpoint("https://a", ""),
+          SAY(first->probe.failing_url, "https://a"),
+          SAY(last->endpoint.probe.failing_url, "https://a"));
+    FINDS("node_not_ready", add_endpoint("https://a", ""), SAY(last->not_ready, "no"),
+          SAY(last->endpoint.probe.failing_url, "https://a"));
+    FINDS("node_unreached", add_endpoint("https://a", ""),
+          last->endpoint.probe.is_unreached = true);
+    FINDS("certificate_unfit", add_endpoint("https://a", ""), SAY(last->not_ready, "no"),
+          SAY(last->endpoint.refusal, "no"));
+    FINDS("(certificate_authorities_differ)", add_endpoint("", ""), last->endpoint.is_own = false);
+    FINDS("(former_url)", add_endpoint("https://b,https://a", ""));
+    FINDS("(machines_outdated)", add_endpoint("https://b,https://a", "deployment,system"),
+          region.checks.lagging_machines = 1);
+    FINDS("(authority_unused)", add_endpoint("https://a", "deployment,system"));
+    FINDS("", add_endpoint("https://a", "deployment,system"),
+          last->endpoint.is_behind_proxy = true);
+}
+
 /* Each loss is written as its kind and the first letter of its region. */
 static const char *losses_found(void) {
     static char out[1024];
@@ -647,6 +690,7 @@ int main(void) {
         cmocka_unit_test(test_how_one_of_two_members_goes_on),
         cmocka_unit_test(test_settings_and_renewals),
         cmocka_unit_test(test_what_the_loss_of_a_region_costs),
+        cmocka_unit_test(test_the_public_endpoint),
         cmocka_unit_test(test_every_kind_was_reported)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
