@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "crypto/digest.h"
+#include "crypto/key_file.h"
 #include "crypto/tls/system_authorities.h"
 #include "crypto/tls/tls_hosts.h"
 #include "crypto/tls/tls_internal.h"
@@ -152,8 +153,23 @@ static bool add_certificate(char list[AUTHORITIES_TEXT], const X509 *cert) {
            tls_authorities_add(list, (const char *)word, (size_t)EVP_EncodeBlock(word, der, len));
 }
 
+/* Windows exports a certificate in DER. Returns false if the file is not such a certificate. */
+static bool add_der_file(const char *path, char list[AUTHORITIES_TEXT]) {
+    AUTO(secret_fini) struct secret der = {NULL, 0};
+    const bool is_read = key_file_read_bytes(path, KEY_FILE_PUBLIC, DER_MAX, &der, NULL) == OK;
+    const uint8_t *at = der.data;
+    AUTO(free_cert) X509 *cert = is_read && der.len > 0 ? d2i_X509(NULL, &at, (long)der.len) : NULL;
+
+    ERR_clear_error();
+    return cert != NULL && add_certificate(list, cert);
+}
+
 enum errc tls_authorities_read(const char *path, char list[AUTHORITIES_TEXT], struct err *err) {
     AUTO(secret_fini) struct secret text = {NULL, 0};
+
+    if (add_der_file(path, list)) {
+        return OK;
+    }
     const enum errc code = tls_pem_read_text(path, false, &text, err);
 
     if (code != OK) {
@@ -167,7 +183,8 @@ enum errc tls_authorities_read(const char *path, char list[AUTHORITIES_TEXT], st
         mark == NULL || tls_authorities_add(list, AUTHORITY_SYSTEM, strlen(AUTHORITY_SYSTEM));
 
     if (certs == NULL || (mark == NULL && sk_X509_num(certs) == 0)) {
-        return err_set(err, ERR_CRYPTO, "%s has no certificate in PEM, or a damaged one", path);
+        return err_set(err, ERR_CRYPTO, "%s has no certificate in PEM or DER, or a damaged one",
+                       path);
     }
     for (int i = 0; fits && i < sk_X509_num(certs); i++) {
         fits = add_certificate(list, sk_X509_value(certs, i));

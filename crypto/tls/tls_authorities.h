@@ -31,7 +31,8 @@ void tls_authorities_ids(const char *list, char out[AUTHORITY_IDS]);
 
 /* Appends a word, unless the list has it. Returns false if the word does not fit. */
 MUSTCHECK bool tls_authorities_add(char list[AUTHORITIES_TEXT], const char *word, size_t len);
-/* Appends the authorities of a PEM file. Fails with ERR_IO, ERR_CRYPTO or ERR_LIMIT_EXCEEDED. */
+/* Appends the authorities of a file in PEM or DER. Fails with ERR_IO, ERR_CRYPTO or
+ * ERR_LIMIT_EXCEEDED. */
 MUSTCHECK enum errc tls_authorities_read(const char *path, char list[AUTHORITIES_TEXT],
                                          struct err *err);
 /* Appends the list to `out` as PEM. The system's authorities are copied from its file, after a line

@@ -281,12 +281,15 @@ static void report(struct update *update, const char *digest) {
         return;
     }
     update->route.once_ms = CALL_MS;
-    if (machine_post(&update->route, "/machines/endpoints/report",
+    const enum errc code =
+        machine_post(&update->route, "/machines/endpoints/report",
                      json_pack("{ssssssss}", "machineArn", update->stored.arn, "endpoints", urls,
                                "authorities", update->learned_ids, "digest", digest),
-                     &response, &why) != OK &&
-        update->obstacle.code == OK) {
-        (void)err_set(&update->obstacle, ERR_BUSY, "%s", why.message);
+                     &response, &why);
+
+    if (code != OK && update->obstacle.code == OK) {
+        (void)err_set(&update->obstacle, code == ERR_ACCESS_DENIED ? code : ERR_BUSY, "%s",
+                      why.message);
     }
 }
 
@@ -399,8 +402,8 @@ static bool has_just_failed(const char *path, const char *digest) {
            texts_are_equal((const char *)text.data, digest);
 }
 
-void machine_endpoints_follow(const struct enrolment *enrolment, const struct machine_route *route,
-                              size_t n_attempts) {
+enum errc machine_endpoints_follow(const struct enrolment *enrolment,
+                                   const struct machine_route *route, size_t n_attempts) {
     struct endpoints *endpoints = route->endpoints;
     char digest[HTTP_ASKED] = "", path[PATH_MAX];
     bool has_answered = false;
@@ -416,17 +419,18 @@ void machine_endpoints_follow(const struct enrolment *enrolment, const struct ma
         folder_path(path, enrolment->folder, UNFINISHED_FILE, NULL, NULL) != OK ||
         has_just_failed(path, digest) ||
         machine_folder_lock(enrolment->folder, false, &lock, NULL) != OK) {
-        return;
+        return OK;
     }
     const enum errc code = machine_endpoints_update(enrolment, route, false, &why);
 
     if (code == OK) {
         (void)unlink(path);
-    } else {
+    } else if (code != ERR_ACCESS_DENIED) {
         (void)!key_file_replace(path, KEY_FILE_PUBLIC, digest, strlen(digest), NULL);
     }
-    if (code != OK && code != ERR_BUSY) {
+    if (code != OK && code != ERR_BUSY && code != ERR_ACCESS_DENIED) {
         LOG_WARN("machine.endpoints_not_updated", F_STR("error", why.message));
     }
     (void)close(lock);
+    return code;
 }

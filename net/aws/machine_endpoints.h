@@ -18,8 +18,9 @@ MUSTCHECK enum errc machine_endpoints_update(const struct enrolment *enrolment,
 
 /* Asks up to `n_attempts` endpoints whether the URLs or the authorities have changed, with a
  * request that is neither signed nor audited. If so, it takes the lock and updates the files. It
- * logs a failure, and does nothing if this process may not write to the folder. */
-void machine_endpoints_follow(const struct enrolment *enrolment, const struct machine_route *route,
-                              size_t n_attempts);
+ * does nothing if this process may not write to the folder. It logs a failure, except for
+ * ERR_ACCESS_DENIED: a region may not know yet of a machine that has just enrolled. */
+enum errc machine_endpoints_follow(const struct enrolment *enrolment,
+                                   const struct machine_route *route, size_t n_attempts);
 
 #endif

@@ -75,15 +75,17 @@ static void repeat_report(struct enrolment *enrolment, int64_t pause_ms,
     (void)close(lock);
 }
 
-void machine_catch_up(struct enrolment *enrolment, int64_t pause_ms,
-                      const atomic_bool *is_cancelled) {
+enum errc machine_catch_up(struct enrolment *enrolment, int64_t pause_ms,
+                           const atomic_bool *is_cancelled) {
     repeat_report(enrolment, pause_ms, is_cancelled);
 
     struct machine_route route = machine_route_of(enrolment, is_cancelled);
 
     route.connections = http_connections_new();
-    machine_endpoints_follow(enrolment, &route, enrolment->endpoints->n);
+    const enum errc code = machine_endpoints_follow(enrolment, &route, enrolment->endpoints->n);
+
     http_connections_free(route.connections);
+    return code;
 }
 
 /* The caller has the lock. The former certificate stays valid, so a failure at any point leaves the
@@ -177,7 +179,7 @@ enum errc machine_renew_if_due(const char *folder, const atomic_bool *is_cancell
                      F_STR("expires", expires));
         }
     } else if (code == OK) {
-        machine_catch_up(&enrolment, REPORT_PAUSE_MS, is_cancelled);
+        (void)machine_catch_up(&enrolment, REPORT_PAUSE_MS, is_cancelled);
     }
     if (enrolment.key != NULL) {
         *ret_wait_ms = wait_ms(&enrolment);
@@ -212,7 +214,7 @@ enum errc machine_credentials_get(const char *folder, const struct credential_op
     route.connections = http_connections_new(); /* the check for changes needs no new connection */
     code = machine_session_get(&enrolment, &route, ret, err);
     if (code == OK && !is_due(&enrolment)) {
-        machine_endpoints_follow(&enrolment, &route, 1);
+        (void)machine_endpoints_follow(&enrolment, &route, 1);
     }
     http_connections_free(route.connections);
     if (code == OK && is_due(&enrolment) && access(folder, W_OK) == 0) {

@@ -21,9 +21,10 @@ MUSTCHECK enum errc machine_renew_if_due(const char *folder, const atomic_bool *
 MUSTCHECK enum errc machine_renew(struct enrolment *enrolment, struct err *err);
 
 /* Reports the last renewal to the home of the identities, if that has failed at least `pause_ms`
- * ago, and follows a change of the URLs or authorities. machine_renew_if_due does this too. */
-void machine_catch_up(struct enrolment *enrolment, int64_t pause_ms,
-                      const atomic_bool *is_cancelled);
+ * ago, and follows a change of the URLs or authorities. machine_renew_if_due does this too. The
+ * result is that of machine_endpoints_follow. */
+enum errc machine_catch_up(struct enrolment *enrolment, int64_t pause_ms,
+                           const atomic_bool *is_cancelled);
 
 /* Gets temporary credentials of the machine's role. If this process may, it then also renews a
  * certificate that is due, and follows a change of the URLs or authorities. The caller owns *ret

@@ -327,8 +327,10 @@ static enum errc run_enrol(struct cli *cli, struct err *err) {
         code = start_agent(cli, err);
     }
     code = code == OK ? check_first_session(&enrolment, err) : code;
-    if (code == OK) {
-        machine_catch_up(&enrolment, 0, NULL);
+    for (unsigned i = 0; code == OK && i < FIRST_SESSION_TRIES &&
+                         machine_catch_up(&enrolment, 0, NULL) == ERR_ACCESS_DENIED;
+         i++) {
+        pause_for(FIRST_SESSION_PAUSE_MS, NULL);
     }
     return code;
 }
@@ -404,7 +406,7 @@ static enum errc run_renew(struct cli *cli, struct err *err) {
         return code;
     }
     if (arg_on(cli, "if-due") && world_wall_ms(world_system()) < enrolment_due_ms(&enrolment)) {
-        machine_catch_up(&enrolment, 0, NULL);
+        (void)machine_catch_up(&enrolment, 0, NULL);
         print_if_json(cli, &enrolment);
         return OK;
     }

@@ -197,7 +197,7 @@ def clients_cannot_come_in(watch):
         for source, path in zip(site.company.issue("127.0.0.2"), site.files(WEST)):
             shutil.copyfile(source, path)
         site.start(WEST, wait=False)
-        watch.expect(f"CertificateUnfit {WEST}")
+        watch.expect(f"CertificateUnfit {WEST}", f"RegionDown {WEST}")
         site.admin("authority", "add", site.company.path)
         site.old.targets.append(site.port_of(WEST))
         watch.expect()

@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterable, Iterator
 
 from cluster import eventually
+from databases import free_port
 from machine import lacks
 
 NGINX, HAPROXY = "/usr/sbin/nginx", "/usr/sbin/haproxy"
@@ -33,8 +34,6 @@ def running(port: int, *command: object) -> Iterator[None]:
 def nginx(folder: pathlib.Path, port: int, http: str) -> contextlib.AbstractContextManager[None]:
     """Runs an nginx with the contents of its block `http`."""
     folder.mkdir(exist_ok=True)
-    for left in folder.parent.glob("redoubt-*.sock"):  # a killed nginx leaves its sockets behind
-        left.unlink()
     (folder / "nginx.conf").write_text(f"""
         master_process off; daemon off; pid {folder}/pid; error_log {folder}/log;
         events {{ }}
@@ -63,7 +62,7 @@ def adapted(name: str, addresses: Iterable[str], changes: dict[str, object]) -> 
     """Returns a file of packaging/balancers with the changes that an operator makes. Each text must occur."""
     text = (SHIPPED / name).read_text()
     nodes = dict(zip(("east.example.com:7400", "west.example.com:7400", "europe.example.com:7400"), addresses, strict=True))
-    for old, new in {**nodes, "secrets.example.com": "localhost", **changes}.items():
+    for old, new in {"secrets.example.com": "localhost", **changes, **nodes}.items():
         assert old in text, old
         text = text.replace(old, str(new))
     return text
@@ -78,7 +77,10 @@ def shipped_haproxy(folder: pathlib.Path, port: int, addresses: Iterable[str], d
 
 def shipped_nginx(folder: pathlib.Path, port: int, addresses: Iterable[str], ca: pathlib.Path,
                   pair: tuple[str, str], dns_port: int) -> contextlib.AbstractContextManager[None]:
+    local_ports = {f"{before}740{n}{after}": f"{before}{local}{after}" for n, local in ((n, free_port()) for n in "123")
+                   for before, after in (("    ", " "), (":", " "), (":", ";"))}
     return nginx(folder / "nginx", port, adapted("nginx.conf", addresses, {
-        "listen 443": f"listen 127.0.0.1:{port}", "/etc/nginx/redoubt-ca.crt": ca, "/run/": f"{folder}/",
+        **local_ports,
+        "listen 443": f"listen 127.0.0.1:{port}", "/etc/nginx/redoubt-ca.crt": ca,
         "resolver 10.0.0.2": f"resolver 127.0.0.1:{dns_port}", "/var/log/nginx/": f"{folder}/nginx/",
         "/etc/nginx/redoubt-api.crt": pair[0], "/etc/nginx/redoubt-api.key": pair[1]}))

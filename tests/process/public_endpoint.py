@@ -117,7 +117,9 @@ class Deployment(TlsCluster):
 
     def enrol(self, name, *options):
         line = json.loads(self.admin("machine", "invite", name, "--role", "web", "--secret", "app/*", "--json", *options))["invitation"]
-        return Host(self.folder / name).enrol(line)
+        host = Host(self.folder / name).enrol(line)
+        self.wait_idle()
+        return host
 
     def machines(self):
         return {row["name"]: row.get("endpoint_state") for row in json.loads(self.admin("machine", "list", "--json"))["machines"]}

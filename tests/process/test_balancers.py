@@ -128,6 +128,8 @@ def test_a_shipped_configuration(kind):
         cluster.kill(EAST)
         eventually(lambda: BEHIND in clients[0].describe_secret(SecretId=NAME)["ResponseMetadata"]["HTTPHeaders"])
         for client in clients * 2:
+            strict = call(connect(cluster, cluster.balancer_port, CLIENT), cluster, cluster.balancer_port, [("x-redoubt-member", "current")])
+            assert strict.status == 504 and read().status == 200, "a refusal has taken the last region out of the balancer"
             answer = client.get_secret_value(SecretId=NAME)
             assert (answer["SecretString"], answer["ResponseMetadata"]["HTTPHeaders"]["x-redoubt-region"]) == ("5", EUROPE)
 

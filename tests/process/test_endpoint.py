@@ -1,17 +1,26 @@
-"""The public URL, the clients' authorities, and the machines that follow both (docs/endpoint.md). test_production.py types that page."""
+"""The public URL, the clients' authorities, and the machines that follow both (docs/endpoint.md). test_production_endpoint.py types that page."""
+import contextlib
 import datetime
 import json
 import os
+import pathlib
 import re
 import shutil
+import socket
+import ssl
 import subprocess
 import time
+import urllib.request
 
 import pytest
 
 from app_commands import without
+from certificates import DER
 from cluster import BINARY, eventually
+from databases import free_port
 from groups import EAST, WEST
+from machine import lacks
+from manual import sections
 from public_endpoint import Company, Deployment
 
 OLD, NEW = "127.0.0.2", "127.0.0.3"
@@ -143,6 +152,42 @@ def test_files_that_another_tool_replaces(site):
     eventually(lambda: site.metric(EAST, API_EXPIRY) > ends, 30, 0.5, "the renewal")
 
 
+def test_certbot_installs_and_renews_a_certificate():
+    """Pebble is the test server of Let's Encrypt. It accepts every challenge, so certbot gets a hook that does nothing in place of the DNS."""
+    def certbot(words):
+        options = (f"--server https://localhost:{port}/dir --config-dir etc --work-dir work --logs-dir logs --non-interactive --agree-tos "
+                   "--register-unsafely-without-email")
+        env = {"PATH": f"{pathlib.Path(BINARY).parent}:/usr/bin:/bin", "REQUESTS_CA_BUNDLE": str(site.company.path),
+               "REDOUBT_CONFIG": str(site.config(EAST))}
+        done = subprocess.run(f"{words} {options}", shell=True, cwd=site.folder, env=env, capture_output=True, text=True, timeout=120)
+        assert done.returncode == 0, done
+        with socket.create_connection(("127.0.0.1", site.port_of(EAST))) as plain:
+            with ssl.create_default_context(cadata=root).wrap_socket(plain, server_hostname="secrets.example.com") as connection:
+                return connection.getpeercert()["serialNumber"]
+
+    def fetch_root():
+        with contextlib.suppress(OSError):
+            context = ssl.create_default_context(cafile=site.company.path)
+            return urllib.request.urlopen(f"https://localhost:{management}/roots/0", context=context, timeout=5).read().decode()
+    if not shutil.which("pebble") or not shutil.which("certbot"):
+        lacks("pebble and certbot")
+    command = re.search(r"(?s)sudo (certbot .*?')\n", sections("endpoint.md")["Let certbot or cert-manager renew it"])[1]
+    with Deployment() as site:
+        port, management, (certificate, key) = free_port(), free_port(), site.company.issue("localhost")
+        (site.folder / "pebble.json").write_text(json.dumps({"pebble": {
+            "listenAddress": f"127.0.0.1:{port}", "managementListenAddress": f"127.0.0.1:{management}",
+            "certificate": certificate, "privateKey": key}}))
+        settings = {"PEBBLE_VA_ALWAYS_VALID": "1", "PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0"}
+        with subprocess.Popen(["/usr/bin/pebble", "-config", site.folder / "pebble.json"], env=settings, stdout=subprocess.DEVNULL) as pebble:
+            try:
+                (site.folder / "root.crt").write_text(root := eventually(fetch_root))
+                site.start().admin("authority", "add", site.folder / "root.crt")
+                first = certbot(re.sub(r"--dns-rfc2136 \S+ \S+", "--manual --preferred-challenges dns --manual-auth-hook true", command))
+                assert certbot("certbot renew --force-renewal --no-random-sleep-on-renew") != first
+            finally:
+                pebble.kill()
+
+
 def test_an_installation_goes_back_if_the_balancer_drops_the_node(site):
     site.admin("authority", "add", site.company.path)
     site.old.targets = [site.port_of(WEST)]
@@ -158,6 +203,20 @@ def test_a_machine_keeps_an_authority_that_a_person_has_added(site):
         site.admin("authority", *words)
         eventually(lambda: reads(web) and is_done())
         assert own in (web.folder / "ca.crt").read_text()
+
+
+def test_files_as_people_save_them():
+    with Deployment() as site:
+        company, (certificate, key) = site.company, site.company.issue("localhost")
+        site.start()
+        for content in (company.root.x509.public_bytes(DER), company.root.pem.replace("\n", "\r\n").encode("utf-16"),
+                        f"Bag Attributes\n{company.issuer.pem}subject=company\n{company.root.pem}".encode("utf-8-sig")):
+            company.path.write_bytes(content)
+            assert [row["id"] for row in json.loads(site.admin("authority", "add", company.path, "--json"))["authorities"]] == [company.id]
+        both = site.folder / "both.pem"
+        both.write_text((pathlib.Path(key).read_text() + pathlib.Path(certificate).read_text() + company.root.pem).replace("\n", "\r\n"))
+        site.admin("certificate", "install", both)
+        assert "PRIVATE" not in site.files(EAST)[0].read_text() and site.files(EAST)[1].stat().st_mode & 0o077 == 0
 
 
 def test_a_machine_learns_a_new_authority_of_the_deployment():

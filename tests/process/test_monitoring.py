@@ -122,7 +122,7 @@ TIMES = {
     "CertificateAlmostExpired": (5, 0, {"certificate_expiry_timestamp_seconds": steps(ago(-2 * DAY), ago(1 - 2 * DAY))}),
     "CertificateRefused": (5, 0, {"certificate_refused": steps(0, 1)}),
     "CertificateUnfit": (5, 0, {"api_certificate_unfit": steps(0, 1)}),
-    "PublicUrlFailing": (2, 1, {"public_url_failing": steps(0, 1)}),
+    "PublicUrlFailing": (2, 0, {"public_url_failing": steps(0, 1)}),
     "NodeUnreached": (5, 0, {"public_url_unreached": steps(0, 1)}),
     "RenewalFailing": (60, 0, {"certificate_renewal_failing": steps(0, 1)}),
     "AuthorityEnding": (5, 0, {'certificate_expiry_timestamp_seconds{certificate="authority"}': steps(ago(-365 * DAY), ago(1 - 365 * DAY))}),

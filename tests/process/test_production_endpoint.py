@@ -115,6 +115,19 @@ class Operator:
         self.point_the_shell()
         self.type(drop)
 
+    def replace_the_first_site(self):
+        """The new site has a certificate of the deployment's authority, which clients no longer trust."""
+        files = {name: self.site.machines["west1"].path(f"home/{USER}/{name}").read_bytes() for name in ("both.pem", "both.key")}
+        self.east.replace()
+        self.site.prepare("east1")
+        self.site.reader.terminals["east1"] = self.east.terminal()
+        for name, content in files.items():
+            self.east.path(f"home/{USER}/{name}").write_bytes(content)
+        for command, name in (("sudo redoubt invite us-east-1=east1 --replace", "west1"), ("echo redoubt1-… | sudo redoubt join", "east1")):
+            self.site.reader.enter(command, name)
+        self.await_finding("certificate_unfit")
+        self.east.run("sudo redoubt certificate install both.pem both.key")
+
     def move_a_site(self, name):
         network, machine = self.site.machines.network, self.site.machines[name]
         namespace, address = network.namespace(list(self.site.machines).index(name)), f"{network.subnet}.100"
@@ -141,3 +154,5 @@ def test_the_page(tmp_path):
         eventually(lambda: site.machines["web1"].attempt("sudo redoubt secret get app/db#username").stdout.strip() == "app", 60, 1)
         assert site.machines["web1"].path(MACHINE_CA[1:]).read_text() == (tmp_path / "company-ca.crt").read_text()
         assert site.machines["west1"].run("sudo redoubt secret get app/db#username") == "app"
+        operator.replace_the_first_site()
+        site.wait_until_safe()

@@ -16,10 +16,10 @@ from groups import EAST, EUROPE, WEST
 from settings import edit, reference
 from test_group_status import CUT
 
-# test_reload.py demands a test for each setting that needs no restart. test_renewal.py has the last three.
+# test_reload.py demands a test for each setting that needs no restart. test_endpoint.py has the public URL, and test_renewal.py the last three.
 PROVEN = [*(name for name in reference() if name.startswith(("[backup]", "[metrics]"))), "[node] shared_settings", "[audit] syslog",
           "[audit] http", "[api] proxy_protocol_from", "[api] forwarded_for_from", "[rotation] private_networks", "[identity] web_providers",
-          "[identity] provider_hosts", "[api] tls_names", "[peer] ca_key", "[peer] renew"]
+          "[identity] provider_hosts", "[api] public_url", "[api] tls_names", "[peer] ca_key", "[peer] renew"]
 
 
 @pytest.fixture(scope="module")

@@ -101,7 +101,7 @@ def whoami(config, **variables):
 
 
 @pytest.mark.parametrize("listener, hosts", [("127.0.0.1", "DNS:localhost"), ("0.0.0.0", "DNS:localhost"),
-                                             ("0.0.0.0", "DNS:elsewhere.invalid,IP:127.0.0.1")])
+                                             ("0.0.0.0", "DNS:elsewhere.invalid,IP:127.0.0.1"), ("127.0.0.1", "DNS:elsewhere.invalid")])
 def test_a_command_on_a_node_accepts_a_foreign_certificate(listener, hosts):
     with TlsCluster() as cluster:
         config, certificate, key = cluster.config(REGION), cluster.folder / "company.crt", cluster.folder / "company.key"
@@ -112,7 +112,7 @@ def test_a_command_on_a_node_accepts_a_foreign_certificate(listener, hosts):
         assert f"listen = 127.0.0.1:{port}\n" in text
         config.write_text(text.replace(f"listen = 127.0.0.1:{port}\n", f"listen = {listener}:{port}\n"))
         cluster.start()
-        assert "not from a trusted CA" in whoami(config).stderr
+        assert ":root" in whoami(config).stdout
         assert ":root" in whoami(config, AWS_CA_BUNDLE=str(certificate)).stdout
 
 

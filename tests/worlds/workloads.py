@@ -1,4 +1,7 @@
 """The work of a world's clients. Each workload is a function that a thread of its own calls again and again."""
+import base64
+import contextlib
+import hashlib
 import itertools
 import json
 import time
@@ -358,6 +361,50 @@ def settings(world):
     while True:
         setting.store()
         rest(world, 8)
+
+
+class Authority(Fact):
+    """Whether a node gives machines a further authority."""
+
+    subject, is_read_at_once = "identity", False
+    pem = "no certificate"
+
+    def change(self, state, *words):
+        """Returns true if the first try has succeeded. Otherwise a try without an answer may still arrive."""
+        self.states.append(state)
+        for number in itertools.count():
+            if self.is_retired:
+                raise Abandoned
+            node = self.world.balancer.choose()
+            done = node and self.world.deployment.run(node, "authority", *words)
+            if done and done.returncode == 0:
+                self.acknowledged = len(self.states) - 1
+                return number == 0
+            if done and "no authority has the id" in done.stderr:  # an earlier try has arrived, or this node lags
+                raise Abandoned
+            time.sleep(2)
+
+    def observe(self, client):
+        done = self.world.deployment.run(client.via, "authority", "list", "--pem")
+        if done.returncode != 0 and "is not known" not in done.stderr:
+            return None, None
+        return "trusted" if self.pem in done.stdout else MISSING, self.world.deployment.region_of(client.via)
+
+
+def authorities(world):
+    """Adds an authority for clients while the faults strike, and removes it again."""
+    path = world.deployment.folder / "company.crt"
+    rest(world, 10)
+    world.deployment.execute(world.deployment.nodes_of()[0], ["region", "ca", "--cert", path, "--key", path.with_suffix(".key")])
+    pem = path.read_text()
+    authority = Authority(world, "authority", MISSING)
+    authority.pem = pem
+    with contextlib.suppress(Abandoned):
+        if authority.change("trusted", "add", path):
+            rest(world, 20)
+            authority.change(MISSING, "remove", hashlib.sha256(base64.b64decode("".join(pem.splitlines()[1:-1]))).hexdigest()[:16])
+    while True:
+        time.sleep(3600)
 
 
 class Certificates(Fact):
