@@ -118,6 +118,7 @@ class Operator:
     def replace_the_first_site(self):
         """The new site has a certificate of the deployment's authority, which clients no longer trust."""
         files = {name: self.site.machines["west1"].path(f"home/{USER}/{name}").read_bytes() for name in ("both.pem", "both.key")}
+        (self.east.folder / "upper/etc/hosts").write_text("127.0.0.1 localhost east1\n")  # a bare machine has no name server yet
         self.east.replace()
         self.site.prepare("east1")
         self.site.reader.terminals["east1"] = self.east.terminal()
