@@ -124,6 +124,7 @@ class Operator:
         self.site.reader.terminals["east1"] = self.east.terminal()
         for name, content in files.items():
             self.east.path(f"home/{USER}/{name}").write_bytes(content)
+        eventually(lambda: self.site.machines["west1"].attempt("sudo redoubt user create late").returncode == 0, 60, 1, "a new home of the users")
         for command, name in (("sudo redoubt invite us-east-1=east1 --replace", "west1"), ("echo redoubt1-… | sudo redoubt join", "east1")):
             self.site.reader.enter(command, name)
         self.await_finding("certificate_unfit")
