@@ -34,7 +34,8 @@ SOCKET_ONLY = {"AddRegion": "refused for all signed requests"}
 # These changes run after the others and in this order, because they disturb the region or remove what others need.
 LAST = ("DeleteFailoverGroup", "PromoteRegion", "RemoveRegion", "TransferLeadership", "RemoveNode", "SealNode", "UnsealNode")
 # These paths of the socket have neither an operation nor an event, and change nothing by themselves.
-SOCKET_READS = ("/v1/invitations/list", "/v1/faults", "/v1/dev/replication", "/v1/dev/due-work", "/v1/backup/identities/list",
+SOCKET_READS = ("/v1/certificates/check",
+                "/v1/invitations/list", "/v1/faults", "/v1/dev/replication", "/v1/dev/due-work", "/v1/backup/identities/list",
                 "/v1/backup/items/list")
 
 
