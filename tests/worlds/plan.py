@@ -117,7 +117,8 @@ def aimed(plan: Plan, needs: dict, rng: random.Random) -> Plan:
 def by_hand(seed: int, rng: random.Random) -> Plan:
     workloads, faults = some(WORKLOADS, rng), some(FAULTS, rng) or ["isolate"]
     workloads += ["settings", "renewal"] * (seed % 6 == 1)  # no random number, so that other seeds keep their worlds
-    workloads += ["authorities"] * (seed % 6 == 4 and seed % 11 not in MISTAKEN_SEEDS)  # an undo refuses settings with other authorities
+    # Lower seeds are pinned in tests, and keep their worlds. An undo would refuse settings that have other authorities.
+    workloads += ["authorities"] * (seed % 1_000_000 >= 90_000 and seed % 6 == 4 and seed % 11 not in MISTAKEN_SEEDS)
     workloads += ["former_keys"] * (seed % 3 == 2)
     has_spare = "replace" in faults or "outside_replicas" in workloads
     n_members = 3 if has_spare or rng.random() < 0.95 else rng.choice((4, 5))
