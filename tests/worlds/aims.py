@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from facts import CANARY, VALUE_MARK, Abandoned, Secret, token
+from facts import CANARY, REFUSED, VALUE_MARK, Abandoned, Access, Secret, policy, token
 from health import Fault
 
 
@@ -20,11 +20,15 @@ class Aim:
 
 
 AIMS: dict[str, Aim] = {}
+# An aim that shows one particular fault has one seed. The other aims take turns, so a further one would change the worlds of many seeds.
+SINGLE_AIMS: dict[int, str] = {}
 
 
-def aim(marks, **needs):
+def aim(marks, seed=None, **needs):
     def register(strike):
         AIMS[strike.__name__] = Aim(marks.split(), needs, strike)
+        if seed is not None:
+            SINGLE_AIMS[seed] = strike.__name__
     return register
 
 
@@ -197,4 +201,27 @@ def take_the_primary_for_lost(world, primary, second, third):
     world.operator.haste = 1
     world.nemesis.destroy([primary, third][:world.nemesis_rng.randint(1, 2)])
     rest(world, 1, 4)
+    world.check()
+
+
+@aim("", seed=50120, is_installed=False, mode="majority", workloads=["users"])
+def lose_the_home_after_a_deletion(world, primary, second, third):
+    """A restored member applies the deletion of an access key. The home is lost before any member has polled for the deletion's record."""
+    restored = world.deployment.members[0]
+    world.nemesis.take_snapshot(restored)
+    user = Access(world, "aimed-user")
+    user.call("iam:CreateUser", UserName=user.name)
+    user.call("iam:PutUserPolicy", UserName=user.name, PolicyName="read", PolicyDocument=policy("Allow", "secretsmanager:GetSecretValue"))
+    user.grant("iam:CreateAccessKey", UserName=user.name)
+    rest(world, 2, 3)
+    world.nemesis.snapshot(world.nemesis.snapshots[-1])
+    rest(world, 10, 12)
+    world.check()
+    world.nemesis.release(restored)
+    world.check()
+    home = world.deployment.describe_group(restored, "@identities")["primary"]
+    user.change(REFUSED, "iam:DeleteAccessKey", UserName=user.name, AccessKeyId=user.credentials["access_key"])
+    world.check()
+    world.nemesis.kill(home)
+    rest(world, 10, 12)
     world.check()

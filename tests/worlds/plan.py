@@ -5,7 +5,7 @@ Each world has only some of the workloads and kinds of fault. Such worlds reach 
 import dataclasses
 import random
 
-from aims import AIMS
+from aims import AIMS, SINGLE_AIMS
 
 REGIONS = ("us-east-1", "us-west-2", "eu-west-1", "ap-south-1", "sa-east-1")
 WITNESS = "eu-north-1"
@@ -70,7 +70,10 @@ def some(shares, rng):
 
 
 def aim_of(seed: int) -> str | None:
-    return list(AIMS)[(seed // 8 * len(AIMED_SEEDS) + seed % 2) % len(AIMS)] if seed % 8 in AIMED_SEEDS else None
+    if seed in SINGLE_AIMS or seed % 8 not in AIMED_SEEDS:
+        return SINGLE_AIMS.get(seed)
+    names = [name for name in AIMS if name not in SINGLE_AIMS.values()]
+    return names[(seed // 8 * len(AIMED_SEEDS) + seed % 2) % len(names)]
 
 
 def begin(seed: int) -> tuple[Plan, random.Random, random.Random]:
