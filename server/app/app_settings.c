@@ -57,9 +57,9 @@ static enum errc use_node(const struct app_options *options, const char *path,
     (void)server_place_access(config, &access);
     const char *ca = options->ca != NULL ? options->ca : server_place_authority(config);
 
-    if (config->api_url[0] != '\0') {
-        ca = ca != NULL ? ca : aws_variable("AWS_CA_BUNDLE");
-    } else if (access.ca[0] == '\0') { /* the certificate is foreign, or lacks the node's name */
+    ca = ca != NULL ? ca : aws_variable("AWS_CA_BUNDLE");
+    /* The node's certificate is from another authority, or lacks the node's name. */
+    if (config->api_url[0] == '\0' && access.ca[0] == '\0') {
         node_url_local(config, access.url, sizeof(access.url));
         ca = ca != NULL ? ca : config->api_cert;
     }

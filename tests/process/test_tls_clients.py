@@ -114,6 +114,7 @@ def test_a_command_on_a_node_accepts_a_foreign_certificate(listener, hosts):
         cluster.start()
         assert ":root" in whoami(config).stdout
         assert ":root" in whoami(config, AWS_CA_BUNDLE=str(certificate)).stdout
+        assert "not from a trusted CA" in whoami(config, AWS_CA_BUNDLE=str(cluster.ca)).stderr
 
 
 def test_a_command_on_a_node_takes_a_foreign_authority_from_the_environment():
