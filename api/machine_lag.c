@@ -11,6 +11,25 @@ bool machine_trusts(const Redoubt__Machine *machine, const char *ids) {
     return machine->authorities != NULL && tls_hosts_cover(machine->authorities, ids);
 }
 
+/* A dropped URL is no longer listed. A machine may still depend on such a URL if it has not fetched
+ * the present URLs, and has none of the current URLs. */
+static bool may_have_dropped_url(const struct public_endpoint *endpoint,
+                                 const Redoubt__Machine *machine) {
+    const char *rest = endpoint->current_urls, *entry;
+    size_t len;
+
+    while (tls_hosts_next(&rest, &entry, &len)) {
+        const char *sign = memchr(entry, '=', len);
+        const char *url = sign != NULL ? sign + 1 : entry;
+
+        if (tls_hosts_have(machine->endpoints, url, len - (size_t)(url - entry))) {
+            return false;
+        }
+    }
+    return endpoint->moves[0] == '\0' &&
+           !public_urls_are_unchanged(machine->endpoint_digest, endpoint->digest);
+}
+
 /* A machine that shares no authority with the deployment relies on a balancer's certificate. It
  * takes the deployment's authorities only if the operator has stored some. */
 const char *machine_lag_of(const struct public_endpoint *endpoint,
@@ -29,6 +48,9 @@ const char *machine_lag_of(const struct public_endpoint *endpoint,
             return "outdated";
         }
     }
+    if (may_have_dropped_url(endpoint, machine)) {
+        return "outdated";
+    }
     const bool follows = endpoint->stored_ids[0] != '\0' || machine->authorities[0] != '\0';
 
     return follows && strstr(machine->endpoints, "https:") != NULL &&
@@ -38,7 +60,12 @@ const char *machine_lag_of(const struct public_endpoint *endpoint,
 }
 
 bool machine_is_lagging(const void *arg, const Redoubt__Machine *machine) {
-    return strcmp(machine_lag_of(arg, machine), "current") != 0;
+    const struct public_endpoint *endpoint = arg;
+    const char *state = machine_lag_of(endpoint, machine);
+    const bool is_changing =
+        endpoint->moves[0] != '\0' || strchr(endpoint->authority_ids, ',') != NULL;
+
+    return strcmp(state, "outdated") == 0 || (is_changing && strcmp(state, "unknown") == 0);
 }
 
 struct counting {

@@ -23,7 +23,8 @@ typedef bool machine_filter_fn(const void *arg, const Redoubt__Machine *machine)
 MUSTCHECK enum errc machines_count(const struct view *view, int64_t now_ms,
                                    machine_filter_fn *filter, const void *arg,
                                    struct machine_tally *ret);
-/* A filter for the machines that are not current. Its argument is a struct public_endpoint. */
+/* This filter passes the outdated machines. While several URLs or authorities are listed, it also
+ * passes the unknown ones. Its argument is a struct public_endpoint. */
 machine_filter_fn machine_is_lagging;
 
 enum { MACHINE_TALLY_TEXT = 256 };

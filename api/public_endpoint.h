@@ -1,5 +1,5 @@
-/* The URLs and authorities by which clients come in, and this node's part in that
- * (docs/reference/endpoint.md).
+/* The public URLs, the authorities that clients trust, and whether this node's certificate fits
+ * them (docs/reference/endpoint.md).
  *
  * The main thread derives a struct public_endpoint from the settings and from the API's
  * certificate, and publishes it (server/endpoint_keeper.c). Any thread may call these functions. */
@@ -12,13 +12,11 @@
 
 #include <stdatomic.h>
 
-/* This id stands for the certificates in each node's [peer] ca. */
-#define AUTHORITY_DEPLOYMENT "deployment"
 /* The settings for AUTHORITY_DEPLOYMENT and AUTHORITY_SYSTEM have this value. */
-#define AUTHORITY_TRUSTED    "trusted"
+#define AUTHORITY_TRUSTED   "trusted"
 
 /* A node's own calls to the public URL request /health with this parameter. */
-#define URL_PROBE_PARAMETER  "public-url"
+#define URL_PROBE_PARAMETER "public-url"
 
 enum {
     ENDPOINT_LIST = 8 * 1024,
@@ -50,7 +48,7 @@ struct public_endpoint {
     bool needs_client_certificate;
 };
 
-/* Returns true if the operator has said how clients come in. */
+/* Returns true if the operator has set a public URL or an authority. */
 static inline bool public_endpoint_is_declared(const struct public_endpoint *endpoint) {
     return endpoint->urls[0] != '\0' || endpoint->stored_ids[0] != '\0';
 }
@@ -111,9 +109,10 @@ void endpoint_board_publish(struct endpoint_board *board, struct public_endpoint
 void endpoint_board_note_probe(struct endpoint_board *board, const char *urls,
                                const struct url_probe_result *result);
 /* Returns true if a balancer has reached the node since the node took its certificate. A call that
- * arrives right after the change may have shaken hands before it, and does not count. */
+ * arrives right after the change does not count, because its TLS handshake may have been earlier.
+ */
 bool endpoint_board_was_reached(const struct endpoint_board *board);
-/* The next two functions accept a NULL board, and then zero *ret. */
+/* The next two functions set *ret to zero if the board is NULL. */
 void endpoint_board_read(struct endpoint_board *board, struct public_endpoint *ret);
 void endpoint_board_read_report(struct endpoint_board *board, struct public_report *ret);
 

@@ -13,6 +13,12 @@
 #define SETTING_TLS_NAMES      "api.tls_names"
 /* The stored setting SETTING_AUTHORITY + ID stands for an authority that clients trust. */
 #define SETTING_AUTHORITY      "authority."
+/* This id stands for the certificates in each node's [peer] ca. */
+#define AUTHORITY_DEPLOYMENT   "deployment"
+
+/* A request has this keyword in its member `how` if the operator accepts that machines are locked
+ * out. The commands have an option of the same name. */
+#define HOW_ACCEPT_LOCKOUT     "accept-lockout"
 
 /* The response to /health has this header. Its value changes with the public URLs and with the
  * authorities, so a machine can tell without a signed request whether it must fetch them. */
@@ -32,6 +38,12 @@ struct public_url {
 
 static inline bool setting_is_authority(const char *name) {
     return strncmp(name, SETTING_AUTHORITY, strlen(SETTING_AUTHORITY)) == 0;
+}
+
+/* The first half of a digest depends only on the stored URLs, so it is equal on all current nodes.
+ * Returns true if these halves are equal. `reported` may be NULL. */
+static inline bool public_urls_are_unchanged(const char *reported, const char *present) {
+    return reported != NULL && strncmp(reported, present, ENDPOINT_DIGEST / 2) == 0;
 }
 
 /* Returns false unless the text is a scheme, a host and optionally a port. */

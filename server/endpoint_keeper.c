@@ -78,8 +78,7 @@ static bool add_scope(void *arg, const char *name, const Redoubt__DirectoryEntry
 static enum errc read_settings(const struct config *config, const struct view *view,
                                struct public_endpoint *endpoint) {
     const enum setting_source source = source_of_urls(config);
-    struct scan scan = {.endpoint = endpoint,
-                        .digest = source == SOURCE_FILE ? hash_text(0, endpoint->urls) : 0};
+    struct scan scan = {.endpoint = endpoint, .digest = 0};
     struct directory_name prefix;
     enum errc code = OK;
 
@@ -89,14 +88,19 @@ static enum errc read_settings(const struct config *config, const struct view *v
     if (view != NULL && config->follows_shared) {
         code = view_each_directory_entry(view, prefix.text, "", add_scope, &scan);
     }
-    /* Without any setting, nothing is known about the authority of a foreign certificate. */
+    /* If neither a URL nor an authority is set, the node cannot know which authority the clients
+     * trust for a certificate from elsewhere. */
     if (!public_endpoint_is_declared(endpoint) && !endpoint->is_own) {
         endpoint->authorities[0] = '\0';
     }
     tls_authorities_ids(endpoint->authorities, endpoint->authority_ids);
-    (void)snprintf(
-        endpoint->digest, sizeof(endpoint->digest), "%016" PRIx64,
-        hash_text(hash_text(scan.digest, endpoint->authority_ids), endpoint->stored_ids));
+    const uint64_t rest =
+        hash_text(hash_text(hash_text(0, source == SOURCE_FILE ? endpoint->urls : ""),
+                            endpoint->authority_ids),
+                  endpoint->stored_ids);
+
+    (void)snprintf(endpoint->digest, sizeof(endpoint->digest), "%08" PRIx32 "%08" PRIx32,
+                   (uint32_t)(scan.digest >> 32), (uint32_t)(rest >> 32));
     return code;
 }
 
@@ -190,6 +194,7 @@ static void publish(struct parts *parts, struct public_endpoint *endpoint, bool 
     }
     set_verdict(parts, report.refusal);
     endpoint_board_publish(&parts->endpoint_board, endpoint, &report);
+    parts->following.has_verified = has_settings;
     parts->following.verify_ms = has_settings ? world_mono_ms(world_system()) + VERIFY_MS : 0;
 }
 
@@ -230,14 +235,15 @@ bool endpoint_keeper_update(struct parts *parts, const struct view *view) {
     return is_new;
 }
 
-/* A node that clients refuse already takes any certificate, because it has nothing to lose. */
+/* If the present certificate is unfit, the node accepts any other one. The node is out of service,
+ * so no client can be harmed. */
 enum errc endpoint_keeper_admit(void *arg, const char *cert_path, struct err *err) {
     const struct parts *parts = arg;
     const struct endpoint_board *board = &parts->endpoint_board;
     char chain[TLS_CHAIN_TEXT], id[AUTHORITY_ID + 1];
     struct err why;
 
-    if (parts->following.verify_ms == 0 || !public_endpoint_is_declared(board->endpoint) ||
+    if (!parts->following.has_verified || !public_endpoint_is_declared(board->endpoint) ||
         board->report.refusal[0] != '\0') {
         return OK;
     }

@@ -229,7 +229,7 @@ void reload_follow(struct parts *parts, bool reads_files) {
     }
     /* A balancer must not send clients to a node whose certificate they would refuse. If no node
      * signs, the node serves the clients that call it by its own name. */
-    if (is_first && (parts->following.verify_ms != 0 || parts->service.is_witness) &&
+    if (is_first && (parts->following.has_verified || parts->service.is_witness) &&
         (!parts->renewal.lacks_names || parts->renewal.is_failing)) {
         parts->service.own_reasons &= ~REASON(UNCONFIGURED);
     }

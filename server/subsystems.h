@@ -24,10 +24,10 @@ struct parts {
     struct config *config; /* borrowed; a reload modifies it */
     struct config *wanted; /* owned; see reload.h */
     struct {
-        uint64_t digest;   /* identifies the stored settings that `wanted` has */
-        uint64_t retry_ms; /* monotonic; when refused settings are tried again */
-        uint64_t
-            verify_ms; /* monotonic; when the API's certificate is verified again; 0 at first */
+        uint64_t digest;    /* identifies the stored settings that `wanted` has */
+        uint64_t retry_ms;  /* monotonic; when refused settings are tried again */
+        uint64_t verify_ms; /* monotonic; when the API's certificate is verified again */
+        bool has_verified;  /* the API's certificate has been checked against the stored settings */
     } following;
     struct settings_board settings_board;
     struct endpoint_board endpoint_board;

@@ -1,5 +1,7 @@
 /* CheckCertificate tells `redoubt certificate install` whether this node may present a certificate
- * to clients, and later whether the node does so. */
+ * to clients, and later whether the node does so. InstallCertificate makes the same check, and
+ * writes the audit record of the change. The command then replaces the files, because the server
+ * may not write to them. */
 #include "api/admin/admin.h"
 #include "api/admin/endpoint_guard.h"
 #include "api/machine_lag.h"
@@ -29,7 +31,7 @@ static bool would_refuse(const void *arg, const Redoubt__Machine *machine) {
     if (candidate->has_other_authority && !machine_trusts(machine, candidate->id)) {
         return true;
     }
-    /* A machine that has a public URL can do without the node's own. */
+    /* A machine that knows a public URL does not need the node's own URL. */
     while (machine->endpoints != NULL && public_urls_next(&urls, &url)) {
         if (tls_hosts_have(machine->endpoints, url.text, strlen(url.text))) {
             return false;
@@ -74,7 +76,8 @@ static enum errc check_machines(struct task *task, struct candidate *candidate) 
                : code;
 }
 
-/* With "progress", the node also scans its files at once, because the caller waits for that. */
+/* If `how` is "progress", the caller has replaced the files and is waiting. The node then reloads
+ * them without its usual delay. */
 static enum errc check_certificate(struct task *task) {
     const struct in *in = task->in;
     struct endpoint_board *board = task->service->endpoint;
@@ -123,4 +126,31 @@ const struct op op_admin_check_certificate = {
     .admin.site = RUNS_HERE,
     .admin.skips_barrier = true,
     .admin.run = check_certificate,
+};
+
+static enum errc install_certificate(struct task *task) {
+    const struct in *in = task->in;
+    const struct public_endpoint *endpoint = admin_public_endpoint(task);
+    char id[AUTHORITY_ID + 1], former[AUTHORITY_ID + 1];
+    enum errc code = admin_check_how(task, in->how, HOW_ACCEPT_LOCKOUT);
+
+    code = code == OK ? check_certificate(task) : code;
+    if (code != OK || endpoint == NULL) {
+        return code != OK ? code : ERR_NO_MEMORY;
+    }
+    if (!tls_chain_id(in->certificate, id) || !tls_chain_id(endpoint->chain, former)) {
+        return err_set(task->err, ERR_MALFORMED, "\"certificate\" must be a chain in PEM.");
+    }
+    buf_printf(&task->record.results, "{\"certificate\":\"%s\",\"former\":\"%s\"}\n", id, former);
+    return OK;
+}
+
+const struct op op_admin_install_certificate = {
+    ADMIN_OP(WRITE, "InstallCertificate", "POST /v1/certificates/install", FOR_SOCKET),
+    .summary = "Check `certificate` like CheckCertificate, and record that the caller installs it",
+    .in = &in_shape,
+    .out = &out_shape,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.run = install_certificate,
 };

@@ -31,8 +31,9 @@ static bool follows_scope(struct task *task, const char *scope) {
            strcmp(scope, task->service->region) == 0;
 }
 
-/* Returns "", or why clients would refuse this node after the change. Returns NULL without memory.
- * A node that they refuse already does not object, because the change may be part of its cure. */
+/* Returns the reason why clients would refuse this node's certificate after the change, or "" if
+ * they would accept it. Returns NULL if memory runs out. A node whose certificate is unfit already
+ * does not object, because the change may be part of its cure. */
 static const char *find_objection(struct task *task, const struct in *in) {
     const struct public_endpoint *endpoint = admin_public_endpoint(task);
     const char *urls = follows_scope(task, in->scope) ? in->urls : "";
@@ -278,11 +279,13 @@ enum errc endpoint_guard_begin(struct task *task, struct endpoint_guard *guard) 
                : ERR_NO_MEMORY;
 }
 
-enum errc endpoint_guard_finish(struct task *task, const struct endpoint_guard *guard) {
+enum errc endpoint_guard_finish(struct task *task, const struct endpoint_guard *guard,
+                                const char **ret_unchecked) {
     const char *objections = "", *missing = "";
     const enum errc code = node_survey_join(task, &guard->survey, "objections",
                                             guard->own_objection, &objections, &missing);
 
+    *ret_unchecked = code == OK && missing[0] != '\0' ? missing : NULL;
     return code == OK && objections[0] != '\0'
                ? err_set(task->err, ERR_INVALID_REQUEST,
                          "After this change, clients would refuse the certificate of%.1200s. First "

@@ -4,9 +4,6 @@
 
 #include "api/admin/node_survey.h"
 
-/* The word of `how` with which an operator accepts that machines are locked out. */
-#define HOW_ACCEPT_LOCKOUT "accept-lockout"
-
 /* The caller fills in the first four members. The struct must live as long as the task. */
 struct endpoint_guard {
     const Redoubt__DirectoryEntry *former; /* the scope's entry, or NULL */
@@ -21,8 +18,9 @@ struct endpoint_guard {
 /* Refuses a change that drops a name or an authority which a machine needs. Then asks the nodes
  * whether clients would still accept their certificates, and runs guard->then. */
 MUSTCHECK enum errc endpoint_guard_begin(struct task *task, struct endpoint_guard *guard);
-/* Refuses the change if a node has objected. A node that has not answered takes itself out of
- * service when it learns of the change. */
-MUSTCHECK enum errc endpoint_guard_finish(struct task *task, const struct endpoint_guard *guard);
+/* Refuses the change if a node has objected. Sets *ret_unchecked to the nodes and regions that have
+ * not answered, or to NULL. Such a node checks its certificate when it learns of the change. */
+MUSTCHECK enum errc endpoint_guard_finish(struct task *task, const struct endpoint_guard *guard,
+                                          const char **ret_unchecked);
 
 #endif

@@ -1,9 +1,10 @@
-/* ListEndpoints reports how clients reach the deployment: the public URLs, the authorities, and the
+/* ListEndpoints reports the public URLs, the authorities, and the
  * URLs of the nodes in all regions that share the identities. ListMachineEndpoints gives an
  * enrolled machine the same answer. */
 #include "api/admin/admin.h"
 #include "api/admin/node_survey.h"
 #include "api/rolesanywhere/machine_trust.h"
+#include "api/serving/verdict.h"
 
 #define IN_MACHINE(X) X(STR, arn, "machineArn", F_REQ, 1, MACHINE_ARN_MAX, &sts_text_rule)
 #define LIST_IN(X)    IN_HOW(X, F_NONE)
@@ -20,7 +21,9 @@ OP_IN_SUBSET(list, LIST_IN)
     X(STR, authorities, "authorities", F_UNTOLD, 0, SHAPE_NO_MAX, NULL)                            \
     OUT_MEMBER(X, STR, stored_authorities) OUT_MEMBER(X, STR, digest)
 #define OUT(X)                                                                                     \
-    LIST_OUT(X) OUT_MEMBER(X, STR, reported_endpoints) OUT_MEMBER(X, STR, reported_authorities)
+    LIST_OUT(X)                                                                                    \
+    OUT_MEMBER(X, STR, reported_endpoints)                                                         \
+    OUT_MEMBER(X, STR, reported_authorities) OUT_MEMBER(X, STR, reported_digest)
 OP_OUT(OUT)
 OP_OUT_SUBSET(listed, LIST_OUT)
 
@@ -51,6 +54,10 @@ static enum errc add_public(struct task *task) {
         return ERR_NO_MEMORY;
     }
     out->public_urls = unless_empty(endpoint->current_urls);
+    /* A machine would follow outdated settings too, and trust a removed authority again. */
+    if (((const struct in *)task->in)->arn != NULL && serving_has_old_settings(task->service)) {
+        return OK;
+    }
     out->moves = unless_empty(endpoint->moves);
     out->authorities = unless_empty(endpoint->authorities);
     out->stored_authorities = unless_empty(endpoint->stored_ids);
@@ -110,6 +117,7 @@ static enum errc list_for_machine(struct task *task) {
     if (code == OK && entry != NULL) {
         out->reported_endpoints = entry->machine->endpoints;
         out->reported_authorities = entry->machine->authorities;
+        out->reported_digest = entry->machine->endpoint_digest;
     }
     return code == OK ? list_endpoints(task) : code;
 }

@@ -25,9 +25,10 @@ DECLARE_SHAPE_STRUCT(part, CHANGE)
 OP_SHAPE(setting, struct part, OP_FIELD_PART, SETTING)
 OP_SHAPE(change, struct part, OP_FIELD_PART, CHANGE)
 
-#define LISTED_OUT(X)  OUT_LIST(X, settings, setting_shape)
-#define CHANGED_OUT(X) OUT_LIST(X, changes, change_shape) OUT_MEMBER(X, BOOL, done)
-#define OUT(X)         LISTED_OUT(X) CHANGED_OUT(X)
+#define LISTED_OUT(X) OUT_LIST(X, settings, setting_shape)
+#define CHANGED_OUT(X)                                                                             \
+    OUT_LIST(X, changes, change_shape) OUT_MEMBER(X, BOOL, done) OUT_MEMBER(X, STR, unchecked)
+#define OUT(X) LISTED_OUT(X) CHANGED_OUT(X)
 DECLARE_SHAPE_STRUCT(out, OUT)
 OP_OUT_SUBSET(listed, LISTED_OUT)
 OP_OUT_SUBSET(changed, CHANGED_OUT)
@@ -232,7 +233,7 @@ static enum errc propose(struct task *task) {
     struct out *out = task->out;
     struct op_command command = {.message = NULL};
     const bool is_dry = admin_how_has(in->how, "dry-run");
-    enum errc code = endpoint_guard_finish(task, &next->guard);
+    enum errc code = endpoint_guard_finish(task, &next->guard, &out->unchecked);
 
     out->done = op_bool(!is_dry && out->changes.n == 0);
     if (code == OK && out->changes.n > 0) {
@@ -319,8 +320,10 @@ static enum errc check_change(struct task *task) {
  * trusted, and who may state a client's address. The operation therefore equals root. */
 const struct op op_admin_change_settings = {
     ADMIN_OP(WRITE, "ChangeSettings", "POST /v1/settings/change", FOR_ADMINISTRATORS | VIA_PEER),
-    .summary = "Store settings for the region `scope`, or for `all`. `document` is a JSON object "
-               "of names and values, in which null removes a setting",
+    .summary =
+        "Store settings for the region `scope`, or for `all`. `document` is a JSON object "
+        "of names and values, in which null removes a setting. `unchecked` names the regions and "
+        "nodes that could not check their certificates against a new URL or authority",
     .in = &in_shape,
     .out = &changed_shape,
     .equals_root = true,

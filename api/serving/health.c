@@ -46,7 +46,9 @@ static void answer_text(struct exchange *exchange, int status, const char *text)
 
 static void answer_health(struct exchange *exchange, const struct service *service,
                           const char *role, bool is_ready) {
-    const uint64_t digest = service->endpoint != NULL ? atomic_load(&service->endpoint->digest) : 0;
+    const uint64_t digest = service->endpoint != NULL && !serving_has_old_settings(service)
+                                ? atomic_load(&service->endpoint->digest)
+                                : 0;
     char header[sizeof(ENDPOINT_DIGEST_HEADER ": \r\n") + ENDPOINT_DIGEST];
     struct buf body;
 

@@ -2,6 +2,7 @@
 
 #include "api/request.h"
 #include "api/serving/currency.h"
+#include "base/metrics.h"
 
 #include <string.h>
 
@@ -71,6 +72,17 @@ const struct obstacle *serving_find(const struct service *service, const struct 
         reasons |= currency_reasons(service->currency);
     }
     return first_of(reasons & wanted);
+}
+
+bool serving_has_old_settings(const struct service *service) {
+    enum { COPY_AGE_MAX_MS = 10 * 1000 };
+
+    const uint64_t reasons =
+        serving_reasons_with(DOUBTS_CALLERS | LACKS_SETTINGS) | REASON(UNHEARD);
+
+    return serving_find(service, NULL, reasons) != NULL ||
+           (metric_now(METRIC_DIRECTORY_HOME, 1) == 0 &&
+            metric_now(METRIC_DIRECTORY_AGE, INT64_MAX) > COPY_AGE_MAX_MS);
 }
 
 const char *serving_sentence(enum serving_reason reason) {

@@ -65,6 +65,10 @@ const struct obstacle *serving_find(const struct service *service, const struct 
 #define serving_verdict(service, status, effects)                                                  \
     serving_find(service, status, serving_reasons_with(effects))
 
+/* Returns true if the home of the identities may have settings that this region has lacked for more
+ * than a few seconds. Outside failover groups, only the region's leader can tell. */
+bool serving_has_old_settings(const struct service *service);
+
 const char *serving_sentence(enum serving_reason reason);
 /* Returns the sentence for /readyz, or NULL if the node is ready. */
 const char *serving_not_ready(const struct service *service, const struct node_status *status);

@@ -1,6 +1,7 @@
 #include "api/status/census.h"
 
 #include "api/access/lockout.h"
+#include "api/machine_lag.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/status/at_risk.h"
 #include "api/status/history.h"
@@ -58,6 +59,11 @@ struct question {
     uint64_t known;   /* duplicate primaries that the previous scan found */
 };
 
+struct cost {
+    uint64_t scan_ms;  /* the time spent scanning the store */
+    uint64_t total_ms; /* includes the wait for peers that responded */
+};
+
 struct round;
 /* Counts one page of secrets or keys. `after` is NULL for the first page. */
 typedef enum errc walk_fn(struct round *round, const struct name_place *after);
@@ -70,7 +76,7 @@ struct round {
     struct question questions[LIMIT_PEERS]; /* in the order of result.peers */
     struct buf fingerprints; /* one for each secret that was promoted in this region */
     bool has_too_many;
-    uint64_t cost_ms; /* time spent scanning and waiting for peers that responded */
+    struct cost cost;
     const struct view *view;
     const Redoubt__Groups *groups; /* read from `view`; may be NULL */
     struct lockout_checker lockouts;
@@ -424,6 +430,24 @@ static enum errc find_affected(void *arg, struct view *view, bool *ret_has_more)
     return code;
 }
 
+static enum errc count_machines(void *arg, struct view *view, bool *ret_has_more) {
+    struct round *round = arg;
+    struct public_endpoint *endpoint = malloc(sizeof(*endpoint));
+    struct machine_tally tally;
+
+    *ret_has_more = false;
+    if (endpoint == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    endpoint_board_read(round->census->service->endpoint, endpoint);
+    const enum errc code =
+        machines_count(view, round->result.counted_ms, machine_is_lagging, endpoint, &tally);
+
+    round->result.lagging_machines = tally.n;
+    free(endpoint);
+    return code;
+}
+
 /* --- the results --- */
 
 static void publish(struct census *census, const struct census_result *result) {
@@ -563,7 +587,7 @@ static void ask_peers(struct round *round) {
         const bool is_called = call != NULL && !call->body.failed && job_call(round->job, &call, 1);
 
         if (take_answer(round, i, is_called ? call : NULL)) {
-            round->cost_ms += now_ms(census) - began_ms;
+            round->cost.total_ms += now_ms(census) - began_ms;
         }
         peer_call_free(call);
         publish(census, &round->result);
@@ -585,8 +609,10 @@ static enum errc run_round(struct round *round) {
     code = code == OK ? scan_all(round, walk_secrets) : code;
     code = code == OK ? scan_all(round, walk_keys) : code;
     code = code == OK ? job_scan(round->job, 0, find_affected, round) : code;
+    code = code == OK ? job_scan(round->job, 0, count_machines, round) : code;
     code = code == OK ? group_conflicts_count(service->engine, &round->result.conflicts) : code;
-    round->cost_ms = now_ms(census) - began_ms;
+    round->cost.scan_ms = now_ms(census) - began_ms;
+    round->cost.total_ms = round->cost.scan_ms;
     if (code != OK) {
         return code;
     }
@@ -601,11 +627,11 @@ static enum errc run_round(struct round *round) {
     return OK;
 }
 
-/* Scans the secrets and queries the peers. Returns the time spent, in milliseconds. */
-static uint64_t count_all(struct census *census, struct job *job) {
+/* Scans the secrets and queries the peers. */
+static struct cost count_all(struct census *census, struct job *job) {
     struct round *round = calloc(1, sizeof(*round));
     enum errc code = ERR_NO_MEMORY;
-    uint64_t cost_ms = 0;
+    struct cost cost = {0, 0};
 
     if (round != NULL) {
         round->job = job;
@@ -614,7 +640,7 @@ static uint64_t count_all(struct census *census, struct job *job) {
         round->lockouts.principals.credentials = census->service->credentials;
         buf_init(&round->fingerprints, LIMIT_HTTP_BODY);
         code = run_round(round);
-        cost_ms = round->cost_ms;
+        cost = round->cost;
         buf_fini(&round->fingerprints);
         lockout_checker_fini(&round->lockouts);
         key_drift_checker_fini(&round->drift);
@@ -624,7 +650,7 @@ static uint64_t count_all(struct census *census, struct job *job) {
         LOG_WARN("census.failed", F_STR("error", errc_sentence(code)));
         forget(census);
     }
-    return cost_ms;
+    return cost;
 }
 
 static void set_times(struct census *census, uint64_t refresh_from_ms, uint64_t poll_from_ms) {
@@ -636,20 +662,24 @@ static void set_times(struct census *census, uint64_t refresh_from_ms, uint64_t 
 
 void census_job(struct job *job, void *arg) {
     struct census *census = arg;
-    uint64_t round_at_ms = 0, refresh_from_ms = 0, cost_ms = 0;
+    uint64_t round_at_ms = 0, refresh_from_ms = 0;
+    struct cost last = {0, 0};
 
     do {
         lock(census);
-        census->expires_ms = now_ms(census) + STALE_MS + STALE_SCANS * cost_ms;
+        census->expires_ms = now_ms(census) + STALE_MS + STALE_SCANS * last.total_ms;
         unlock(census);
         /* A request that has arrived during a slow scan gets the result of that scan. */
         if (now_ms(census) >= round_at_ms ||
             (job_is_hurried(job) && now_ms(census) >= refresh_from_ms)) {
-            const uint64_t usual_ms = job_usual_duration(&cost_ms, count_all(census, job));
-            const uint64_t rest_ms = usual_ms * ROUND_REST;
+            const struct cost cost = count_all(census, job);
+            const uint64_t scan_ms = job_usual_duration(&last.scan_ms, cost.scan_ms);
+            const uint64_t rest_ms = job_usual_duration(&last.total_ms, cost.total_ms) * ROUND_REST;
 
             round_at_ms = now_ms(census) + (rest_ms > ROUND_MS ? rest_ms : ROUND_MS);
-            refresh_from_ms = usual_ms < CHEAP_MS ? 0 : now_ms(census) + usual_ms * REFRESH_REST;
+            /* The round trips to far peers must not delay a refresh. `redoubt status` would repeat
+             * a problem that the operator has just cured. */
+            refresh_from_ms = scan_ms < CHEAP_MS ? 0 : now_ms(census) + scan_ms * REFRESH_REST;
             set_times(census, refresh_from_ms, now_ms(census) + rest_ms);
         }
         job_caught_up(job);

@@ -34,6 +34,7 @@ struct census_result {
     /* Wall-clock time of the last scan; 0 if none has succeeded since this node became leader. */
     int64_t counted_ms;
     uint64_t promoted_elsewhere; /* primaries whose replica another region has promoted */
+    uint64_t lagging_machines;   /* see machine_is_lagging */
     uint64_t rotations_failing;
     uint64_t copies_failed; /* failed copies of secrets to other accounts */
     uint64_t unreplicated;  /* writable secrets that no other region has a copy of */

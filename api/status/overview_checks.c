@@ -1,8 +1,8 @@
 #include "api/status/overview_checks.h"
 
 #include "api/identity_home.h"
-#include "api/machine_lag.h"
 #include "api/peer/duplicate_endpoint.h"
+#include "api/public_endpoint.h"
 #include "api/serving/health.h"
 #include "api/serving/recovery.h"
 #include "api/status/census.h"
@@ -247,6 +247,7 @@ static void add_census(const struct census_result *result, struct overview_check
         return;
     }
     checks->promoted_elsewhere = result->promoted_elsewhere;
+    checks->lagging_machines = result->lagging_machines;
     checks->rotations_failing = result->rotations_failing;
     checks->copies_failed = result->copies_failed;
     checks->unreplicated = result->unreplicated;
@@ -302,28 +303,6 @@ static void add_backups(const struct service *service, struct overview_checks *c
     checks->verify_interval_ms = metric_now(METRIC_BACKUP_VERIFY_INTERVAL, 0);
 }
 
-/* The scan reads every machine, so it is made only while several URLs or authorities are listed. */
-static enum errc count_lagging_machines(const struct service *service,
-                                        struct overview_checks *checks) {
-    struct public_endpoint *endpoint = malloc(sizeof(*endpoint));
-    struct view *view = view_new(service->engine);
-    struct machine_tally tally = {.n = 0};
-    enum errc code = endpoint != NULL && view != NULL ? OK : ERR_NO_MEMORY;
-
-    if (code == OK) {
-        endpoint_board_read(service->endpoint, endpoint);
-    }
-    if (code == OK &&
-        (endpoint->moves[0] != '\0' || strchr(endpoint->authority_ids, ',') != NULL)) {
-        code = machines_count(view, world_wall_ms(service->world), machine_is_lagging, endpoint,
-                              &tally);
-    }
-    checks->lagging_machines = tally.n;
-    view_free(view);
-    free(endpoint);
-    return code;
-}
-
 enum errc overview_region_checks_read(const struct service *service,
                                       struct overview_region *region) {
     struct overview_checks *checks = &region->checks;
@@ -354,7 +333,6 @@ enum errc overview_region_checks_read(const struct service *service,
     add_key_failures(checks);
     add_backups(service, checks);
     code = code == OK ? find_missing_home(service, checks) : code;
-    code = code == OK ? count_lagging_machines(service, checks) : code;
     return code == OK ? group_summary_of_identities(service->engine, world_wall_ms(service->world),
                                                     &checks->identities)
                       : code;

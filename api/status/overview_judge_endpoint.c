@@ -1,6 +1,6 @@
-/* Reports faults of the way by which clients come in, and leads through a change of the public URL
- * or of the authorities (docs/endpoint.md). A finding about the whole deployment is made once, for
- * the first region that shows it. */
+/* Reports faults of the public URL and of the API's certificates, and advises the next step of a
+ * change of the URL or of the authorities (docs/endpoint.md). A finding about the whole deployment
+ * is made once, for the first region that shows it. */
 #include "api/status/overview_judge.h"
 #include "base/print.h"
 #include "crypto/tls/tls_hosts.h"
@@ -107,7 +107,7 @@ static void report_failure(struct judge *judge, const struct public_report *repo
     advise_repair(judge, report);
 }
 
-/* The facts that the nodes report together. */
+/* A summary of all nodes' reports. */
 struct tally {
     const struct overview_region *region; /* the first region with a public URL, or else any */
     const struct public_report *report;
@@ -176,14 +176,17 @@ static bool judge_machines(struct judge *judge) {
         REPORT(judge, PROBLEM_MACHINES_OUTDATED, "%s not reported the new URL or authority yet.",
                count_text(many, n, "machine has", "machines have"));
         LOOK(judge, HERE, "To see which", "machine list");
-        ADVISE_WAIT(judge, 2,
-                    "An agent follows within two minutes. On a machine without one, run `redoubt "
-                    "machine renew`. A machine that stays unknown needs an upgrade.");
+        ADVISE_WAIT(
+            judge, 2,
+            "An agent follows within two minutes. On a machine without one, run `redoubt "
+            "machine renew`. If that fails for the URL or the certificate, the machine needs "
+            "a new invitation. A machine that stays unknown needs an upgrade.");
     }
     return n > 0;
 }
 
-/* The commands have no --accept-lockout, so they are refused if a machine has come to lag. */
+/* The advised command lacks --accept-lockout, so it is refused if a machine needs the URL by then.
+ */
 static void judge_former_urls(struct judge *judge) {
     char reported[ENDPOINT_LIST] = "";
     struct cursor cursor = {0, 0};

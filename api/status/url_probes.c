@@ -139,7 +139,7 @@ void url_probes_job(struct job *job, void *arg) {
     uint64_t pause_ms = 0;
 
     buf_init(&prober.tls.authorities, LIMIT_PEM);
-    /* A change wakes the job, but an arrival counts only a moment after a new certificate. */
+    /* A new certificate wakes the job, but probes count only after LOAD_MARGIN_MS. */
     while (job_sleep(job, pause_ms) && job_pause(job, LOAD_MARGIN_MS)) {
         endpoint_board_read_report(prober.service->endpoint, &report);
         pause_ms = IDLE_MS;

@@ -311,6 +311,16 @@ enum errc tls_chain_verify(const char *chain, const char *list, char out_id[AUTH
                    authority.subject);
 }
 
+bool tls_chain_id(const char *chain, char out[AUTHORITY_ID + 1]) {
+    AUTO(free_certs) STACK_OF(X509) *certs = parse(chain, strlen(chain));
+
+    if (sk_X509_num(certs) <= 0) {
+        return false;
+    }
+    write_id(sk_X509_value(certs, 0), out);
+    return true;
+}
+
 bool tls_chain_has_host(const char *chain, const char *host) {
     AUTO(free_bio) BIO *bio = BIO_new_mem_buf(chain, -1);
     AUTO(free_cert) X509 *cert = bio != NULL ? PEM_read_bio_X509(bio, NULL, NULL, NULL) : NULL;

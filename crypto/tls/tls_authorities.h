@@ -49,6 +49,9 @@ MUSTCHECK enum errc tls_chain_read(const char *path, char out[TLS_CHAIN_TEXT], s
  * that vouches for it. Fails with ERR_ACCESS_DENIED, and a clause such as "it has expired". */
 MUSTCHECK enum errc tls_chain_verify(const char *chain, const char *list,
                                      char out_id[AUTHORITY_ID + 1], struct err *err);
+/* Writes an id of the server's certificate, in the form of an authority's. Returns false if the
+ * chain is not valid PEM. */
+MUSTCHECK bool tls_chain_id(const char *chain, char out[AUTHORITY_ID + 1]);
 /* Returns true if an alternative name covers the host. Many clients ignore the common name. */
 bool tls_chain_has_host(const char *chain, const char *host);
 /* Returns true if the PEM text `key` has the private key of the chain, without a passphrase. */

@@ -265,7 +265,7 @@ static void list_urls(const struct endpoints *endpoints, char out[MACHINE_URLS])
     }
 }
 
-/* A server of a former release sends no digest, and takes no report. */
+/* A server sends no digest if it runs a former release, or if its region is not current. */
 static void report(struct update *update, const char *digest) {
     AUTO(json_text_release) json_t *response = NULL;
     const char *reported = machine_text(update->response, "reported_endpoints");
@@ -276,6 +276,7 @@ static void report(struct update *update, const char *digest) {
     if (digest[0] == '\0' ||
         (json_object_get(update->response, "reported_endpoints") != NULL &&
          strcmp(urls, reported) == 0 &&
+         public_urls_are_unchanged(machine_text(update->response, "reported_digest"), digest) &&
          strcmp(update->learned_ids, machine_text(update->response, "reported_authorities")) ==
              0)) {
         return;

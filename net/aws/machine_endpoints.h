@@ -1,7 +1,7 @@
 /* Lets an enrolled machine follow the deployment's URLs, authorities and nodes
  * (docs/reference/endpoint.md).
  *
- * The machine gives nothing up on the server's word alone. It leaves a URL only after the new one
+ * The machine tests each change before it drops anything. It leaves a URL only after the new one
  * has answered, and drops an authority only after an endpoint has answered without it. The caller
  * must have the machine's key. `enrolment` keeps its former endpoints. Calls block. */
 #ifndef NET_AWS_MACHINE_ENDPOINTS_H

@@ -32,7 +32,8 @@ static enum errc read_request(int fd, struct credential_request *ret, struct err
     return credential_request_parse(address.sun_path, is_known ? len - start : 0, ret, err);
 }
 
-/* The machine may have been enrolled anew, and only a new client has its new credentials. */
+/* A second enrolment gives the machine another identity. A running client would keep the session
+ * of the former one. */
 static void drop_outdated_client(struct credential_responder *responder) {
     char path[PATH_MAX];
     struct stat file;

@@ -556,7 +556,8 @@ static void note_member(const struct calling *calling, uint64_t now_ms) {
     }
 }
 
-/* The connections go too, because they cache the authorities. */
+/* When the machine's files have changed, the kept connections are closed, because they cache the
+ * former authorities. */
 static void follow_machine(struct app_client *client) {
     if (app_settings_refresh(&client->settings)) {
         memset(client->is_healthy, 0, sizeof(client->is_healthy));

@@ -11,7 +11,8 @@ struct app_settings {
     char region[LIMIT_REGION_NAME + 1]; /* "" if only a server can tell */
     char ca[PATH_MAX];                  /* "" selects the system's authorities */
     const char *config; /* borrowed; the configuration file if the endpoint is the local node */
-    /* These members say what comes from the enrolled machine's files, and from which version. */
+    /* The flags say which settings come from the enrolled machine's files. The version is the time
+     * of the last change of machine.json. */
     bool has_machine_endpoints, has_machine_ca;
     struct timespec machine_version;
 };

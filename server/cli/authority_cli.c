@@ -171,7 +171,7 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
     }
     set_value(values, id, NULL);
     code = code == OK
-               ? send(cli, values, arg_on(cli, "accept-lockout") ? "accept-lockout" : "", err)
+               ? send(cli, values, arg_on(cli, HOW_ACCEPT_LOCKOUT) ? HOW_ACCEPT_LOCKOUT : "", err)
                : code;
     if (code == OK) {
         await_node(cli, id, false);

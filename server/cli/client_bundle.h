@@ -7,7 +7,8 @@
 
 #define CLIENT_BUNDLE "clients.crt"
 
-/* Asks the server how clients come in. The caller owns *ret, the response of ListEndpoints. */
+/* Fetches the public URLs and the clients' authorities. The caller owns *ret, the response of
+ * ListEndpoints. */
 MUSTCHECK enum errc client_bundle_fetch(struct server *server, json_t **ret, struct err *err);
 /* Writes the file, unless the server knows no authority, and returns its absolute path in `out`.
  * Returns false if there is no such file. */

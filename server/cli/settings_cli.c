@@ -21,6 +21,13 @@ enum errc settings_send(struct cli *cli, const char *scope, const json_t *values
     size_t i;
 
     wipe_free(document);
+    if (code == OK && member_get(response, "unchecked") != NULL) {
+        print(
+            stderr,
+            "redoubt: the certificates of %s were not checked, because no answer came. A node "
+            "whose certificate does not fit will not be ready, and `redoubt status` will say so.\n",
+            member_text(response, "unchecked"));
+    }
     json_array_foreach(code == OK ? member_get(response, "changes") : NULL, i, change) {
         member_set_text(change, "kind", "setting");
         CHECK(json_array_append(changes, change) == 0);
@@ -74,7 +81,7 @@ static enum errc run_change(struct cli *cli, struct err *err) {
     char how[32];
 
     (void)snprintf(how, sizeof(how), "%s%s", is_dry ? "dry-run " : "",
-                   arg_on(cli, "accept-lockout") ? "accept-lockout" : "");
+                   arg_on(cli, HOW_ACCEPT_LOCKOUT) ? HOW_ACCEPT_LOCKOUT : "");
     for (size_t i = 0; code == OK && i < n; i++) {
         code = read_word(cli, words[i], values, err);
     }

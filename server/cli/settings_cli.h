@@ -2,6 +2,7 @@
 #ifndef SERVER_CLI_SETTINGS_CLI_H
 #define SERVER_CLI_SETTINGS_CLI_H
 
+#include "net/public_urls.h"
 #include "server/command/command.h"
 
 /* Calls ChangeSettings. `values` has a string or null for each name. Appends the changes to the
@@ -10,6 +11,6 @@ MUSTCHECK enum errc settings_send(struct cli *cli, const char *scope, const json
                                   const char *how, json_t *changes, struct err *err);
 
 #define OPT_ACCEPT_LOCKOUT                                                                         \
-    OPT_SWITCH("accept-lockout", "Go on although a machine may be locked out")
+    OPT_SWITCH(HOW_ACCEPT_LOCKOUT, "Go on although a machine may be locked out")
 
 #endif

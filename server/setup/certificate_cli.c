@@ -85,20 +85,21 @@ static enum errc check_paths(const struct install *install, struct err *err) {
                : OK;
 }
 
-static enum errc ask(const struct install *install, const struct pair *pair, const char *how,
-                     json_t **ret, struct err *err) {
+static enum errc ask(const struct install *install, const char *operation, const struct pair *pair,
+                     const char *how, json_t **ret, struct err *err) {
     AUTO(json_text_release) json_t *request = MEMBERS("certificate", pair->chain, "how", how);
 
-    return server_call(&install->cli->server, "CheckCertificate", request, ret, err);
+    return server_call(&install->cli->server, operation, request, ret, err);
 }
 
-/* Waits until the node presents the pair. With `needs_balancer`, a balancer must then reach it. */
+/* Waits until the node uses the certificate of `pair`. If `needs_balancer` is true, it also waits
+ * until a balancer has reached the node again. */
 static enum errc await_pair(const struct install *install, const struct pair *pair,
                             bool needs_balancer, struct err *err) {
     AUTO(json_text_release) json_t *state = NULL;
     uint64_t end_ms = world_mono_ms(world_system()) + LOAD_MS, loaded_ms = 0;
 
-    while (ask(install, pair, "progress", &state, err) == OK) {
+    while (ask(install, "CheckCertificate", pair, "progress", &state, err) == OK) {
         const uint64_t now_ms = world_mono_ms(world_system());
 
         if (loaded_ms == 0 && member_bool(state, "in_use")) {
@@ -141,10 +142,21 @@ static enum errc keep_former(struct install *install, struct err *err) {
     return OK;
 }
 
+/* The former certificate returns even if the node cannot record that, or now objects to it. */
+static bool go_back(const struct install *install) {
+    AUTO(json_text_release) json_t *response = NULL;
+    struct err ignored;
+
+    (void)ask(install, "InstallCertificate", &install->former, HOW_ACCEPT_LOCKOUT, &response,
+              &ignored);
+    return write_pair(install, &install->former, "", &ignored) == OK &&
+           await_pair(install, &install->former, false, &ignored) == OK;
+}
+
 static enum errc replace(struct install *install, const json_t *before, struct err *err) {
     const bool is_balanced =
         member_get(before, "reached_ms") != NULL && member_int(before, "reached_ms") < BALANCED_MS;
-    struct err why, ignored;
+    struct err why;
     enum errc code = keep_former(install, err);
 
     if (code != OK) {
@@ -155,9 +167,7 @@ static enum errc replace(struct install *install, const json_t *before, struct e
     if (code == OK) {
         return OK;
     }
-    const bool is_back = install->former.chain[0] != '\0' &&
-                         write_pair(install, &install->former, "", &ignored) == OK &&
-                         await_pair(install, &install->former, false, &ignored) == OK;
+    const bool is_back = install->former.chain[0] != '\0' && go_back(install);
 
     return err_set(err, code, "%.900s. %s", why.message,
                    is_back ? "The node has its former certificate again"
@@ -214,7 +224,8 @@ static enum errc install_pair(struct install *install, struct err *err) {
             key, cert);
     }
     if (code == OK) {
-        code = ask(install, &install->next, arg_on(cli, "accept-lockout") ? "accept-lockout" : "",
+        code = ask(install, arg_on(cli, "dry-run") ? "CheckCertificate" : "InstallCertificate",
+                   &install->next, arg_on(cli, HOW_ACCEPT_LOCKOUT) ? HOW_ACCEPT_LOCKOUT : "",
                    &before, err);
     }
     if (code != OK || arg_on(cli, "dry-run")) {

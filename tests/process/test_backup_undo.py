@@ -300,6 +300,19 @@ def test_the_plan_names_every_change_of_access(cluster):
     assert all(text in plan for text in ("from 3600 to 7200 seconds", "+ role long", f"+ thumbprint {'a' * 40}")) and "or the like" not in plan, plan
 
 
+def test_the_plan_names_the_changes_of_a_profile_and_a_revocation_list(cluster):
+    api, authority = cluster.client(EAST, service="rolesanywhere", retries=3), Certificate("CN=Example CA", is_ca=True)
+    source = {"sourceType": "CERTIFICATE_BUNDLE", "sourceData": {"x509CertificateData": authority.pem}}
+    anchor = api.create_trust_anchor(name="ca", source=source, enabled=True)["trustAnchor"]["trustAnchorArn"]
+    crl = api.import_crl(name="list", crlData=authority.crl(1), trustAnchorArn=anchor, enabled=True)["crl"]["crlId"]
+    profile = api.create_profile(name="app", roleArns=[f"arn:aws:iam::{ACCOUNT}:role/app"], durationSeconds=3600)["profile"]["profileId"]
+    at = moment(cluster)
+    api.update_crl(crlId=crl, crlData=authority.crl(1, 2))
+    api.update_profile(profileId=profile, durationSeconds=900)
+    plan = groups.run(cluster, EAST, "backup", "undo", "profiles", f"crl/{crl}", "--at", at, "--dry-run")
+    assert all(text in plan.stdout for text in ("from 900 to 3600 seconds", "revoked since are accepted again")), plan
+
+
 def test_a_region_by_itself_restores_its_own_keys_and_secrets():
     with Cluster([EAST]) as cluster:
         backups.configure(cluster, EAST, target=cluster.data / "target")

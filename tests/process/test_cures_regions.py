@@ -1,5 +1,6 @@
 """The cures of `redoubt status` for regions and their replicas."""
 import hashlib
+import itertools
 import math
 import re
 import ssl
@@ -162,6 +163,18 @@ def test_one_late_answer_does_not_hide_that_a_duplicate_is_cured(two):
     two.client(WEST).stop_replication_to_replica(SecretId="app/db")
     assert "duplicate_primaries" in kinds(two.wait_idle(), WEST)
     delay_one_answer(two, WEST)
+    region_command(two, EAST, "rejoin", "--keep", "app/db")
+    assert kinds(two, WEST) == set()
+
+
+def test_a_far_peer_does_not_hide_that_a_duplicate_is_cured(two):
+    two.client(WEST).stop_replication_to_replica(SecretId="app/db")
+    two.wait_idle()
+    for hosts in itertools.permutations(map(two.simulated_host, (EAST, WEST))):
+        simulator.set_link(*hosts, delay=0.15)
+    for _ in range(3):
+        time.sleep(8)
+        assert "duplicate_primaries" in kinds(two, WEST)
     region_command(two, EAST, "rejoin", "--keep", "app/db")
     assert kinds(two, WEST) == set()
 

@@ -1,6 +1,7 @@
 """The public URL, the clients' authorities, and the machines that follow both (docs/endpoint.md). test_production_endpoint.py types that page."""
 import contextlib
 import datetime
+import hashlib
 import json
 import os
 import pathlib
@@ -14,11 +15,13 @@ import urllib.request
 
 import pytest
 
+import groups
+from administrator import records
 from app_commands import without
 from certificates import DER
 from cluster import BINARY, eventually
 from databases import free_port
-from groups import EAST, WEST
+from groups import EAST, EUROPE, WEST
 from machine import lacks
 from manual import sections
 from public_endpoint import Company, Deployment
@@ -74,6 +77,14 @@ def test_a_new_name(site):
             watcher.terminate()
     assert reads(web) and reads(pinned) and pinned.settings()["endpoints"] == [f"{EAST}={site.endpoint(EAST)}"]
     idle.refusal("secret", "get", "app/db", "--timeout", "1s")
+    follows(site, pinned, "pinned")
+    follows(site, web, "web")
+    assert site.machines()["idle"] == "outdated"
+    eventually(lambda: site.findings()["machines_outdated"]["what"].startswith("1 machine"), every=0.5)
+    site.admin("machine", "revoke", "idle")
+    shutil.rmtree(idle.folder)
+    assert reads(site.enrol("idle"))
+    eventually(lambda: reads(idle) and "machines_outdated" not in site.findings(), 30, 0.5)
 
 
 def test_a_machine_stays_until_it_reaches_the_new_name(site):
@@ -193,6 +204,60 @@ def test_an_installation_goes_back_if_the_balancer_drops_the_node(site):
     site.old.targets = [site.port_of(WEST)]
     assert "former certificate again" in site.refusal("certificate", "install", *site.company.issue(OLD))
     assert site.client(EAST).get_secret_value(SecretId="app/db")["SecretString"] == "first"
+    forth, back = (event for event in records(site) if event["eventName"] == "InstallCertificate")
+    own = hashlib.sha256(ssl.PEM_cert_to_DER_cert(site.files(EAST)[0].read_text())).hexdigest()[:16]
+    new = forth["responseElements"]["certificate"]
+    assert [event["responseElements"] for event in (forth, back)] == [{"certificate": new, "former": own}, {"certificate": own, "former": new}]
+    assert forth["userIdentity"]["principalId"] == f"uid {os.getuid()}"
+
+
+@pytest.mark.parametrize("is_protected", [True, False])
+def test_a_site_that_has_missed_both_changes_teaches_no_machine(is_protected):
+    """A machine that reaches the site must not learn the former URL or authority from it. The secret has a customer key."""
+    with Deployment([EAST, WEST, EUROPE]) as site:
+        site.start().wait_idle()
+        if is_protected:
+            site.admin("protect")
+        key = site.client(EAST, service="kms", retries=5).create_key()["KeyMetadata"]["Arn"]
+        site.client(EAST, retries=5).create_secret(Name="app/db", SecretString="first", KmsKeyId=key)
+        web, pair = site.publish(site.old).enrol("web"), site.company.issue(OLD, NEW)
+        decrypt = json.dumps({"Statement": [{"Effect": "Allow", "Action": "kms:Decrypt", "Resource": key}]})
+        site.client(EAST, service="iam", retries=5).put_role_policy(RoleName="web", PolicyName="key", PolicyDocument=decrypt)
+        site.admin("authority", "add", site.company.path)
+        follows(site, web, "web")
+        site.wait_idle().admin("certificate", "install", *pair, at=EUROPE)
+        site.stop(EUROPE)
+        site.old.targets, site.new.targets = ([site.port_of(EAST), site.port_of(WEST)] for _ in range(2))
+        for region in (EAST, WEST):
+            site.admin("certificate", "install", *pair, at=region)
+        for words in (("authority", "remove", "deployment"), ("config", "set", f"api.public_url={site.new.url},{site.old.url}")):
+            done = groups.run(site, EAST, *words)
+            assert done.returncode == 0 and f"certificates of {EUROPE} were not checked" in done.stderr, done
+        files = [f"{EAST}={site.new.url}"], 1
+        eventually(lambda: reads(web) and (web.settings()["endpoints"], count(web)) == files, 40, 0.2)
+
+        # The site starts while the others hang, and the balancer sends the machine there.
+        for region in (EAST, WEST):
+            site.pause(region)
+        site.start(EUROPE, wait=False)
+        site.new.targets = [site.port_of(EUROPE)]
+        eventually(lambda: site.is_ready(EUROPE), 40, 0.2)
+        web.run("machine", "renew", "--if-due")
+        assert (web.settings()["endpoints"], count(web)) == files
+
+        for region in (EAST, WEST):
+            site.resume(region)
+        eventually(lambda: site.admin("authority", "list", "--pem", at=EUROPE).count("BEGIN") == 1, 40, 0.2)
+        site.wait_idle()
+        follows(site, web, "web")
+
+
+def test_a_link_to_the_console_works_without_the_balancer(site):
+    site.old.targets = []
+    done = groups.run(site, EAST, "console")
+    own = re.search(r"begin the link with (\S+) instead", done.stderr)[1]
+    with urllib.request.urlopen(done.stdout.strip().replace(site.old.url, own), context=ssl.create_default_context(cafile=site.ca)) as page:
+        assert "<script" in page.read().decode()
 
 
 def test_a_machine_keeps_an_authority_that_a_person_has_added(site):
@@ -259,6 +324,12 @@ def test_an_undo_leaves_the_endpoint_alone(site):
                           capture_output=True, text=True)
     assert "can lock clients out" in done.stdout + done.stderr, done
     assert [row["id"] for row in json.loads(site.admin("authority", "list", "--json"))["authorities"]].count(site.company.id) == 1
+
+    # The operator follows the refusal's advice.
+    site.admin("config", "set", "quotas.tags=60")
+    site.admin("authority", "remove", site.company.id)
+    assert "quotas.tags" in site.admin("backup", "undo", "settings", "--at", moment, "--yes")
+    assert "quotas.tags" not in site.admin("config", "list")
 
 
 @pytest.mark.parametrize("setting, reason", [

@@ -28,7 +28,8 @@ API = pathlib.Path(__file__).resolve().parents[2] / "api"
 EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 
 # These changes are refused in the test's regions, with this message. The refusal must be recorded like a success.
-REFUSED = {"InjectFault": "not run by redoubt dev", "RestoreGroupConflict": "keeps no conflict", "DiscardGroupConflict": "keeps no conflict"}
+REFUSED = {"InjectFault": "not run by redoubt dev", "RestoreGroupConflict": "keeps no conflict", "DiscardGroupConflict": "keeps no conflict",
+           "InstallCertificate": "has no TLS"}
 # These changes are refused to every signed request.
 SOCKET_ONLY = {"AddRegion": "refused for all signed requests"}
 # These changes run after the others and in this order, because they disturb the region or remove what others need.
@@ -127,7 +128,7 @@ class Deployment:
                    "group": "sample", "regions": f"{self.region},{self.other}", "name": "sample", "role": "machines", "first_region": self.region,
                    "scope": "all", "ticket_sha256": "ab" * 32, "lifetime": 3600, "expires_in": 3600, "at_ms": 1}
         special = {"ApplyIdentities": {"document": json.dumps({"accounts": {ACCOUNT: {"users": {"applied": {}}}}})},
-                   "MoveIdentityHome": {"region": EAST},
+                   "MoveIdentityHome": {"region": EAST}, "InstallCertificate": {"certificate": "none"},
                    "ChangeSettings": {"document": json.dumps({"quotas.tags": "60"})},
                    "ListRegionalKeys": {"account": ACCOUNT}, "ListRegionalSecrets": {"account": ACCOUNT},
                    "ListAccessGains": {"account": ACCOUNT},

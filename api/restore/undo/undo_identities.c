@@ -349,11 +349,26 @@ static void restore_lists(struct undo_plan *plan, const struct undo_slot *slot) 
     }
 }
 
+/* Returns true if the settings name only the deployment's authority, which is the default too. */
+static bool has_default_authority(const Redoubt__Settings *settings) {
+    for (size_t i = 0; settings != NULL && i < settings->n_values; i++) {
+        const char *name = settings->values[i]->key;
+
+        if (setting_is_authority(name) &&
+            strcmp(name, SETTING_AUTHORITY AUTHORITY_DEPLOYMENT) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns true if `settings` has the URLs and names of `other`, and optionally its authorities. */
 static bool has_endpoint_settings_of(const Redoubt__Settings *settings,
-                                     const Redoubt__Settings *other) {
+                                     const Redoubt__Settings *other, bool with_authorities) {
     for (size_t i = 0; other != NULL && i < other->n_values; i++) {
         const Redoubt__Tag *pair = other->values[i];
-        bool has = !setting_is_authority(pair->key) && strcmp(pair->key, SETTING_PUBLIC_URL) != 0 &&
+        bool has = !(with_authorities && setting_is_authority(pair->key)) &&
+                   strcmp(pair->key, SETTING_PUBLIC_URL) != 0 &&
                    strcmp(pair->key, SETTING_TLS_NAMES) != 0;
 
         for (size_t k = 0; !has && settings != NULL && k < settings->n_values; k++) {
@@ -377,8 +392,8 @@ static bool keeps_endpoint(struct undo_plan *plan, struct undo_slot *slot,
     const Redoubt__Settings *present = slot->now != NULL ? slot->now->entry->settings : NULL;
     const Redoubt__Settings *former = next != NULL ? next->entry->settings : NULL;
 
-    return (has_endpoint_settings_of(present, former) &&
-            has_endpoint_settings_of(former, present)) ||
+    return (has_endpoint_settings_of(present, former, true) &&
+            has_endpoint_settings_of(former, present, !has_default_authority(present))) ||
            slot_leave(plan, slot, UNDO_REFUSED,
                       "Its public URL, names or authorities would change, which can lock clients "
                       "out. Set these back first with `redoubt config set` and `redoubt "

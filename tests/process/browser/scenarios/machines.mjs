@@ -54,3 +54,17 @@ slowTest("a machine that does not renew is not healthy", { regions: {} }, async 
   await row(page, "late").getByText("Renewal overdue").waitFor();
   assert.equal(await row(page, "fresh").count(), 0);
 });
+
+slowTest("the pages follow a new public URL", { regions: {} }, async (t) => {
+  const page = await t.signIn();
+  const former = new URL(page.url()).origin;
+  const current = former.replace("127.0.0.1", "localhost");
+  await t.regions.redoubt(["config", "set", `api.public_url=${former}`]);
+  await t.regions.redoubt(["secret", "set", "app/db"], "value");
+  await enrol(t, "idle", ["machine", "invite", "idle", "--role", "web", "--secret", "app/*", "--url", `us-east-1=${former}`]);
+  await t.regions.redoubt(["config", "set", `api.public_url=${current},${former}`]);
+  await go(page, "machines?show=attention");
+  await row(page, "idle").getByText("Outdated").waitFor();
+  await go(page, "secrets/app%2Fdb");
+  await page.locator(".code-block pre").getByText(current).waitFor();
+});

@@ -635,7 +635,7 @@ static const struct pinned_op {
      "{gains:[{arn:s,action:s,resource:s,region:s}],next:s}"},
     {"ListSettings", "POST /v1/settings/list", "{}", "{settings:[{scope:s,name:s,value:s}]}"},
     {"ChangeSettings", "POST /v1/settings/change", "{scope:s!,document:s!,how:s}",
-     "{changes:[{change:s,scope:s,name:s,value:s,former:s}],done:b}"},
+     "{changes:[{change:s,scope:s,name:s,value:s,former:s}],done:b,unchecked:s}"},
     {"RenewCertificate", "POST /v1/certificates/renew",
      "{certificate:s!,request:s!,proof:s!,hosts:s}", "{certificate:s}"},
     {"ReviveCertificate", "POST /v1/certificates/revive",
@@ -645,6 +645,8 @@ static const struct pinned_op {
     {"CheckNodeCertificates", "POST /v1/endpoints/check", "{scope:s!,urls:s,authorities:s}",
      "{objections:s,missing:s}"},
     {"CheckCertificate", "POST /v1/certificates/check", "{certificate:s!,how:s}",
+     "{in_use:b,reached_ms:n,reached_since:b}"},
+    {"InstallCertificate", "POST /v1/certificates/install", "{certificate:s!,how:s}",
      "{in_use:b,reached_ms:n,reached_since:b}"},
     {"MoveIdentityHome", "POST /v1/identities/move", "{region:s!,how:s}",
      "{home:s,former_home:s,epoch:n,is_moved:b,can_move:b,obstacle:s,source:s,may_lose_changes:b,"
