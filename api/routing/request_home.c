@@ -208,6 +208,8 @@ void request_doubt_deactivation(struct request *request) {
                                 "The access key is inactive in %s, but the other regions have not "
                                 "confirmed that. Try again.",
                                 request->service->region);
+    }
+    if (request->code == ERR_OUTCOME_UNKNOWN || relayed(request, "HTTP/1.1 5") != NULL) {
         exchange_close_after(request->waiter.exchange);
     }
 }

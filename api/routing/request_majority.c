@@ -427,8 +427,10 @@ enum step_result step_await_majority(struct request *request) {
     const bool reports_each = request->task != NULL && request->task->on_unstorable != NULL;
     const struct dependency *unconfirmed = find_unconfirmed(request, !reports_each);
 
-    /* A deactivation leaves a record that reaches every region later, so it needs no majority. */
-    if (unconfirmed != NULL && !(request->is_deactivation && unconfirmed->is_change)) {
+    /* A deactivation leaves a record that reaches every region later, so it needs no majority.
+     * If another region is taking over, the wait has ended early, and the client must retry. */
+    if (unconfirmed != NULL && !(request->is_deactivation && unconfirmed->is_change &&
+                                 unconfirmed->item.ack != GROUP_ACK_UNKNOWN)) {
         return unconfirmed->item.ack == GROUP_ACK_UNKNOWN && discard_answer(request)
                    ? request_await_primary(request)
                    : fail_unconfirmed(request, unconfirmed);

@@ -309,7 +309,7 @@ def test_the_plan_names_the_changes_of_a_profile_and_a_revocation_list(cluster):
     at = moment(cluster)
     api.update_crl(crlId=crl, crlData=authority.crl(1, 2))
     api.update_profile(profileId=profile, durationSeconds=900)
-    plan = groups.run(cluster, EAST, "backup", "undo", "profiles", f"crl/{crl}", "--at", at, "--dry-run")
+    plan = groups.run(cluster, EAST, "backup", "undo", "anywhere-profiles", f"crl/{crl}", "--at", at, "--dry-run")
     assert all(text in plan.stdout for text in ("from 900 to 3600 seconds", "revoked since are accepted again")), plan
 
 

@@ -465,3 +465,16 @@ def test_a_console_link_works_once_at_any_node():
         link = new_link()
         cluster.kill(f"{EAST}/2")
         assert f"The node of {EAST} that created this link does not answer" in redeem(WEST, link)["reason"]
+
+
+def test_a_takeover_does_not_pass_for_the_confirmation_of_a_deactivation():
+    """The home can receive but not send, so it hears of the takeover while it waits for a majority."""
+    with deployment() as cluster:
+        iam = cluster.client(EAST, service="iam")
+        iam.create_user(UserName="ann")
+        key = iam.create_access_key(UserName="ann")["AccessKey"]["AccessKeyId"]
+        cluster.wait_idle().spoil(links((EAST, WEST), (EAST, EUROPE), cut=True))
+        time.sleep(0.9)
+        with pytest.raises(botocore.exceptions.ClientError, match="outcome of the request is not known") as refused:
+            iam.update_access_key(UserName="ann", AccessKeyId=key, Status="Inactive")
+        assert refused.value.response["ResponseMetadata"]["HTTPHeaders"]["connection"] == "close"
