@@ -26,7 +26,7 @@ static bool may_have_dropped_url(const struct public_endpoint *endpoint,
             return false;
         }
     }
-    return endpoint->moves[0] == '\0' &&
+    return endpoint->moves[0] == '\0' && endpoint->digest[0] != '\0' &&
            !public_urls_are_unchanged(machine->endpoint_digest, endpoint->digest);
 }
 

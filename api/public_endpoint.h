@@ -109,8 +109,7 @@ void endpoint_board_publish(struct endpoint_board *board, struct public_endpoint
 void endpoint_board_note_probe(struct endpoint_board *board, const char *urls,
                                const struct url_probe_result *result);
 /* Returns true if a balancer has reached the node since the node took its certificate. A call that
- * arrives right after the change does not count, because its TLS handshake may have been earlier.
- */
+ * arrives right after the change does not count, because its handshake may be older. */
 bool endpoint_board_was_reached(const struct endpoint_board *board);
 /* The next two functions set *ret to zero if the board is NULL. */
 void endpoint_board_read(struct endpoint_board *board, struct public_endpoint *ret);

@@ -1,6 +1,5 @@
-/* ListEndpoints reports the public URLs, the authorities, and the
- * URLs of the nodes in all regions that share the identities. ListMachineEndpoints gives an
- * enrolled machine the same answer. */
+/* ListEndpoints reports the public URLs, the clients' authorities, and the URLs of the nodes in all
+ * regions that share the identities. ListMachineEndpoints gives a machine the same answer. */
 #include "api/admin/admin.h"
 #include "api/admin/node_survey.h"
 #include "api/rolesanywhere/machine_trust.h"

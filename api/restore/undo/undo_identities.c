@@ -349,7 +349,7 @@ static void restore_lists(struct undo_plan *plan, const struct undo_slot *slot) 
     }
 }
 
-/* Returns true if the settings name only the deployment's authority, which is the default too. */
+/* Returns true if the settings name no authority other than the default, the deployment's. */
 static bool has_default_authority(const Redoubt__Settings *settings) {
     for (size_t i = 0; settings != NULL && i < settings->n_values; i++) {
         const char *name = settings->values[i]->key;
