@@ -1,7 +1,7 @@
 // The page of machines.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { go, slowTest, view } from "../harness.mjs";
+import { eventually, go, slowTest, view } from "../harness.mjs";
 
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const row = (page, name) => page.getByRole("row").filter({ hasText: name });
@@ -60,9 +60,10 @@ slowTest("the pages follow a new public URL", { regions: {} }, async (t) => {
   const former = new URL(page.url()).origin;
   const current = former.replace("127.0.0.1", "localhost");
   await t.regions.redoubt(["config", "set", `api.public_url=${former}`]);
-  await t.regions.redoubt(["secret", "set", "app/db"], "value");
+  await t.regions.redoubt(["secret", "put", "app/db"], "value");
   await enrol(t, "idle", ["machine", "invite", "idle", "--role", "web", "--secret", "app/*", "--url", `us-east-1=${former}`]);
   await t.regions.redoubt(["config", "set", `api.public_url=${current},${former}`]);
+  await eventually(async () => (await t.regions.redoubt(["machine", "list"])).includes("outdated"), "the node to apply the settings");
   await go(page, "machines?show=attention");
   await row(page, "idle").getByText("Outdated").waitFor();
   await go(page, "secrets/app%2Fdb");
