@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "crypto/tls/tls_hosts.h"
+#include "storage/engine/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,6 +62,32 @@ bool authorities_of_settings(const Redoubt__DirectoryEntry *entry, const char *o
         (void)snprintf(out, AUTHORITIES_TEXT, "%s", own);
     }
     return fits;
+}
+
+static bool hash_scope(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
+    uint64_t *hash = arg;
+
+    for (size_t i = 0; i < entry->settings->n_values; i++) {
+        const Redoubt__Tag *pair = entry->settings->values[i];
+
+        if (setting_is_authority(pair->key) || strcmp(pair->key, SETTING_PUBLIC_URL) == 0) {
+            *hash = key_hash(*hash, name, strlen(name) + 1);
+            *hash = key_hash(*hash, pair->key, strlen(pair->key) + 1);
+            *hash = key_hash(*hash, pair->value, strlen(pair->value) + 1);
+        }
+    }
+    return true;
+}
+
+enum errc public_settings_hash(const struct view *view, uint64_t *ret) {
+    struct directory_name prefix;
+
+    *ret = 0;
+    CHECK(directory_prefix(&prefix, DIRECTORY_SETTINGS, ""));
+    const enum errc code = view_each_directory_entry(view, prefix.text, "", hash_scope, ret);
+
+    *ret |= 1;
+    return code;
 }
 
 /* --- certificates --- */

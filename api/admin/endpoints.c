@@ -45,6 +45,15 @@ static const char *unless_empty(const char *text) {
     return text[0] != '\0' ? text : NULL;
 }
 
+/* The main thread publishes the endpoint up to a second after the store has changed. */
+static bool is_outdated(const struct task *task, const struct public_endpoint *endpoint) {
+    uint64_t hash = 0;
+
+    return serving_has_old_settings(task->service) ||
+           (endpoint->stored_hash != 0 &&
+            (public_settings_hash(task->view, &hash) != OK || hash != endpoint->stored_hash));
+}
+
 static enum errc add_public(struct task *task) {
     const struct public_endpoint *endpoint = admin_public_endpoint(task);
     struct out *out = task->out;
@@ -54,7 +63,7 @@ static enum errc add_public(struct task *task) {
     }
     out->public_urls = unless_empty(endpoint->current_urls);
     /* A machine would follow outdated settings too, and trust a removed authority again. */
-    if (((const struct in *)task->in)->arn != NULL && serving_has_old_settings(task->service)) {
+    if (((const struct in *)task->in)->arn != NULL && is_outdated(task, endpoint)) {
         return OK;
     }
     out->moves = unless_empty(endpoint->moves);

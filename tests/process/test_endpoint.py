@@ -252,6 +252,20 @@ def test_a_site_that_has_missed_both_changes_teaches_no_machine(is_protected):
         follows(site, web, "web")
 
 
+def test_a_node_that_has_stored_a_removal_teaches_no_machine_the_authority(site):
+    """Each node applies a change up to a second after it has stored it. A machine that has dropped the authority calls within that time."""
+    web, company = site.enrol("web"), site.company
+    site.old.targets = [site.port_of(WEST)]
+    for turn in range(3):
+        site.admin("authority", "add", company.path)
+        eventually(lambda: reads(web) and count(web) == 2)
+        site.admin("config", "unset", f"authority.{company.id}")
+        eventually(lambda: f"authority.{company.id}" not in site.admin("config", "list", at=WEST), every=0.01)
+        (web.folder / "ca.crt").write_text(site.ca.read_text())
+        web.run("machine", "renew")
+        assert count(web) == 1, turn
+
+
 def test_a_link_to_the_console_works_without_the_balancer(site):
     site.old.targets = []
     done = groups.run(site, EAST, "console")
