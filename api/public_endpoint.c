@@ -4,6 +4,7 @@
 #include "crypto/tls/tls_hosts.h"
 #include "storage/engine/key.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -79,14 +80,14 @@ static bool hash_scope(void *arg, const char *name, const Redoubt__DirectoryEntr
     return true;
 }
 
-enum errc public_settings_hash(const struct view *view, uint64_t *ret) {
+enum errc public_settings_hash(const struct view *view, char out[ENDPOINT_DIGEST + 1]) {
     struct directory_name prefix;
+    uint64_t hash = 0;
 
-    *ret = 0;
     CHECK(directory_prefix(&prefix, DIRECTORY_SETTINGS, ""));
-    const enum errc code = view_each_directory_entry(view, prefix.text, "", hash_scope, ret);
+    const enum errc code = view_each_directory_entry(view, prefix.text, "", hash_scope, &hash);
 
-    *ret |= 1;
+    (void)snprintf(out, ENDPOINT_DIGEST + 1, "%016" PRIx64, hash);
     return code;
 }
 

@@ -34,7 +34,7 @@ struct public_endpoint {
     char authority_ids[AUTHORITY_IDS];
     char stored_ids[PUBLIC_STORED_IDS]; /* the ids in the settings; "" if none is stored */
     char digest[ENDPOINT_DIGEST + 1];
-    uint64_t stored_hash; /* from public_settings_hash; 0 if the node has not read the settings */
+    char stored_hash[ENDPOINT_DIGEST + 1]; /* from public_settings_hash; "" if none was read */
 
     char urls[PUBLIC_URLS]; /* this region's [api] public_url */
     /* The current URLs for a new machine, with this region's first. A URL that is stored for one
@@ -60,8 +60,8 @@ setting_check_fn authority_setting_check;
  * may be NULL. Returns false if they do not fit. */
 bool authorities_of_settings(const Redoubt__DirectoryEntry *entry, const char *own,
                              char out[AUTHORITIES_TEXT], char out_stored_ids[PUBLIC_STORED_IDS]);
-/* Hashes the stored public URLs and authorities of all regions. The result is never 0. */
-MUSTCHECK enum errc public_settings_hash(const struct view *view, uint64_t *ret);
+/* Hashes the stored public URLs and authorities of all regions. */
+MUSTCHECK enum errc public_settings_hash(const struct view *view, char out[ENDPOINT_DIGEST + 1]);
 
 /* Checks a chain as the clients of `urls` would that trust `authorities`. Writes the id of the
  * authority that vouches for it. Fails with ERR_ACCESS_DENIED and a clause that gives the reason.

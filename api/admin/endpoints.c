@@ -47,11 +47,11 @@ static const char *unless_empty(const char *text) {
 
 /* The main thread publishes the endpoint up to a second after the store has changed. */
 static bool is_outdated(const struct task *task, const struct public_endpoint *endpoint) {
-    uint64_t hash = 0;
+    char hash[ENDPOINT_DIGEST + 1];
 
     return serving_has_old_settings(task->service) ||
-           (endpoint->stored_hash != 0 &&
-            (public_settings_hash(task->view, &hash) != OK || hash != endpoint->stored_hash));
+           (endpoint->stored_hash[0] != '\0' && (public_settings_hash(task->view, hash) != OK ||
+                                                 strcmp(hash, endpoint->stored_hash) != 0));
 }
 
 static enum errc add_public(struct task *task) {
