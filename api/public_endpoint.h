@@ -34,7 +34,8 @@ struct public_endpoint {
     char authority_ids[AUTHORITY_IDS];
     char stored_ids[PUBLIC_STORED_IDS]; /* the ids in the settings; "" if none is stored */
     char digest[ENDPOINT_DIGEST + 1];
-    char stored_hash[ENDPOINT_DIGEST + 1]; /* from public_settings_hash; "" if none was read */
+    /* The result of public_settings_hash for these settings, or "" until the node has read them. */
+    char stored_hash[ENDPOINT_DIGEST + 1];
 
     char urls[PUBLIC_URLS]; /* this region's [api] public_url */
     /* The current URLs for a new machine, with this region's first. A URL that is stored for one
@@ -60,7 +61,8 @@ setting_check_fn authority_setting_check;
  * may be NULL. Returns false if they do not fit. */
 bool authorities_of_settings(const Redoubt__DirectoryEntry *entry, const char *own,
                              char out[AUTHORITIES_TEXT], char out_stored_ids[PUBLIC_STORED_IDS]);
-/* Hashes the stored public URLs and authorities of all regions. */
+/* Writes a hash of the public URLs and authorities that the settings of all regions contain. Two
+ * results differ if one of those settings has changed in between. */
 MUSTCHECK enum errc public_settings_hash(const struct view *view, char out[ENDPOINT_DIGEST + 1]);
 
 /* Checks a chain as the clients of `urls` would that trust `authorities`. Writes the id of the

@@ -87,7 +87,9 @@ static enum errc read_settings(const struct config *config, const struct view *v
     CHECK(directory_prefix(&prefix, DIRECTORY_SETTINGS, ""));
     if (view != NULL && config->follows_shared) {
         code = view_each_directory_entry(view, prefix.text, "", add_scope, &scan);
-        code = code == OK ? public_settings_hash(view, endpoint->stored_hash) : code;
+    }
+    if (view != NULL && code == OK) {
+        code = public_settings_hash(view, endpoint->stored_hash);
     }
     /* If neither a URL nor an authority is set, the node cannot know which authority the clients
      * trust for a certificate from elsewhere. */

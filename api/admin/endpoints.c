@@ -45,13 +45,13 @@ static const char *unless_empty(const char *text) {
     return text[0] != '\0' ? text : NULL;
 }
 
-/* The main thread publishes the endpoint up to a second after the store has changed. */
+/* Returns true if newer settings may exist than those from which `endpoint` was derived. The node's
+ * own store may have them, because the main thread reads the store only at intervals. */
 static bool is_outdated(const struct task *task, const struct public_endpoint *endpoint) {
     char hash[ENDPOINT_DIGEST + 1];
 
     return serving_has_old_settings(task->service) ||
-           (endpoint->stored_hash[0] != '\0' && (public_settings_hash(task->view, hash) != OK ||
-                                                 strcmp(hash, endpoint->stored_hash) != 0));
+           public_settings_hash(task->view, hash) != OK || strcmp(hash, endpoint->stored_hash) != 0;
 }
 
 static enum errc add_public(struct task *task) {
