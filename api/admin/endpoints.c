@@ -18,7 +18,7 @@ OP_IN_SUBSET(list, LIST_IN)
     OUT_MEMBER(X, STR, public_urls)                                                                \
     OUT_MEMBER(X, STR, moves)                                                                      \
     X(STR, authorities, "authorities", F_UNTOLD, 0, SHAPE_NO_MAX, NULL)                            \
-    OUT_MEMBER(X, STR, stored_authorities) OUT_MEMBER(X, STR, digest)
+    OUT_MEMBER(X, STR, stored_authorities) OUT_MEMBER(X, STR, digest) OUT_MEMBER(X, BOOL, applying)
 #define OUT(X)                                                                                     \
     LIST_OUT(X)                                                                                    \
     OUT_MEMBER(X, STR, reported_endpoints)                                                         \
@@ -45,13 +45,12 @@ static const char *unless_empty(const char *text) {
     return text[0] != '\0' ? text : NULL;
 }
 
-/* Returns true if newer settings may exist than those from which `endpoint` was derived. The node's
- * own store may have them, because the main thread reads the store only at intervals. */
-static bool is_outdated(const struct task *task, const struct public_endpoint *endpoint) {
+/* Returns true if the node's store may have newer settings than those from which `endpoint` was
+ * derived. The main thread reads the store only at intervals. */
+static bool lags_store(const struct task *task, const struct public_endpoint *endpoint) {
     char hash[ENDPOINT_DIGEST + 1];
 
-    return serving_has_old_settings(task->service) ||
-           public_settings_hash(task->view, hash) != OK || strcmp(hash, endpoint->stored_hash) != 0;
+    return public_settings_hash(task->view, hash) != OK || strcmp(hash, endpoint->stored_hash) != 0;
 }
 
 static enum errc add_public(struct task *task) {
@@ -61,9 +60,16 @@ static enum errc add_public(struct task *task) {
     if (endpoint == NULL) {
         return ERR_NO_MEMORY;
     }
+    const bool lags = lags_store(task, endpoint);
+
+    if (lags && endpoint->stored_hash[0] != '\0') {
+        out->applying = op_bool(true);
+        task->service->endpoint->wants_scan = true;
+    }
     out->public_urls = unless_empty(endpoint->current_urls);
     /* A machine would follow outdated settings too, and trust a removed authority again. */
-    if (((const struct in *)task->in)->arn != NULL && is_outdated(task, endpoint)) {
+    if (((const struct in *)task->in)->arn != NULL &&
+        (lags || serving_has_old_settings(task->service))) {
         return OK;
     }
     out->moves = unless_empty(endpoint->moves);

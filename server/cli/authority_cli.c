@@ -1,7 +1,6 @@
 /* `redoubt authority add`, `remove` and `list`: the certificate authorities that clients trust for
  * the API (docs/endpoint.md). They are stored settings, which these commands write. */
 #include "api/public_endpoint.h"
-#include "base/pause.h"
 #include "base/print.h"
 #include "crypto/tls/tls_hosts.h"
 #include "server/cli/client_bundle.h"
@@ -10,8 +9,6 @@
 #include <stdlib.h>
 
 /* A node applies the stored settings within a second or two. */
-enum { APPLY_TRIES = 50, APPLY_PAUSE_MS = 100 };
-
 static bool is_word(const char *text) {
     return strcmp(text, AUTHORITY_DEPLOYMENT) == 0 || strcmp(text, AUTHORITY_SYSTEM) == 0;
 }
@@ -61,29 +58,15 @@ static json_t *describe(const char *id, const char *value) {
     return row;
 }
 
-/* Waits until the node has applied the change, so that the next command and the node's file for
- * clients have it. */
-static void await_node(struct cli *cli, const char *id, bool is_listed) {
-    char path[PATH_MAX];
-    struct err why;
-
-    for (unsigned i = 0; cli->server.config != NULL && i < APPLY_TRIES; i++) {
-        AUTO(json_text_release) json_t *response = NULL;
-
-        if (client_bundle_fetch(&cli->server, &response, &why) != OK ||
-            tls_hosts_have(member_text(response, "stored_authorities"), id, strlen(id)) ==
-                is_listed) {
-            break;
-        }
-        pause_for(APPLY_PAUSE_MS, NULL);
-    }
-    (void)client_bundle_store(&cli->server, path);
-}
-
 static enum errc send(struct cli *cli, const json_t *values, const char *how, struct err *err) {
     AUTO(json_text_release) json_t *changes = json_array();
+    const enum errc code = settings_send(cli, SETTINGS_OF_ALL, values, how, changes, err);
+    char path[PATH_MAX];
 
-    return settings_send(cli, SETTINGS_OF_ALL, values, how, changes, err);
+    if (code == OK) {
+        (void)client_bundle_store(&cli->server, path);
+    }
+    return code;
 }
 
 /* --- add --- */
@@ -141,7 +124,6 @@ static enum errc run_add(struct cli *cli, struct err *err) {
     json_object_foreach(code == OK ? added : NULL, id, value) {
         json_t *row = describe(id, json_string_value(value));
 
-        await_node(cli, id, true);
         print(cli_notes(cli), "Machines now learn to trust %s (%s).\n", id,
               member_text(row, "subject"));
         CHECK(json_array_append_new(member_get(result, "authorities"), row) == 0);
@@ -174,7 +156,6 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
                ? send(cli, values, arg_on(cli, HOW_ACCEPT_LOCKOUT) ? HOW_ACCEPT_LOCKOUT : "", err)
                : code;
     if (code == OK) {
-        await_node(cli, id, false);
         print(cli_notes(cli), "Machines now stop trusting %s.\n", id);
     }
     if (code == OK && cli->is_json) {

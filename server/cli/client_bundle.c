@@ -1,6 +1,8 @@
 #include "server/cli/client_bundle.h"
 
 #include "base/ini_file.h"
+#include "base/pause.h"
+#include "base/world.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls_authorities.h"
 #include "server/command/members.h"
@@ -8,10 +10,32 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-enum errc client_bundle_fetch(struct server *server, json_t **ret, struct err *err) {
-    AUTO(json_text_release) json_t *request = MEMBERS("how", "here");
+enum { APPLY_MS = 7 * 1000, POLL_MS = 100 };
 
-    return server_retry(server, "ListEndpoints", request, ret, err);
+/* `former` is a digest of settings that are known to be replaced, or NULL. */
+static enum errc fetch(struct server *server, const char *former, json_t **ret, struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("how", "here");
+    const uint64_t end_ms = world_mono_ms(world_system()) + APPLY_MS;
+    enum errc code;
+
+    while (
+        (code = server_retry(server, "ListEndpoints", request, ret, err)) == OK &&
+        (member_bool(*ret, "applying") || (former != NULL && member_is(*ret, "digest", former))) &&
+        world_mono_ms(world_system()) < end_ms) {
+        pause_for(POLL_MS, NULL);
+    }
+    return code;
+}
+
+enum errc client_bundle_fetch(struct server *server, json_t **ret, struct err *err) {
+    return fetch(server, NULL, ret, err);
+}
+
+void client_bundle_await(struct server *server, const json_t *before) {
+    AUTO(json_text_release) json_t *response = NULL;
+    struct err ignored;
+
+    (void)fetch(server, json_string_value(member_get(before, "digest")), &response, &ignored);
 }
 
 /* A user who may not write the file still gets the one that root has written. */

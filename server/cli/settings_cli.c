@@ -5,18 +5,41 @@
 #include "base/print.h"
 #include "base/wipe.h"
 #include "model/json_guard.h"
+#include "server/cli/client_bundle.h"
 #include "server/cli/identity_client.h"
 #include "server/config/settings.h"
 
 #include <string.h>
+
+static bool is_endpoint_setting(const char *name) {
+    return strcmp(name, SETTING_PUBLIC_URL) == 0 || setting_is_authority(name);
+}
+
+/* The next command on this machine must see new URLs and authorities, so a change to them waits for
+ * the local node. This function returns what the node has before the change, or NULL. */
+static json_t *read_endpoint(struct cli *cli, const json_t *values, const char *how) {
+    json_t *response = NULL, *value;
+    const char *name;
+    struct err ignored;
+
+    json_object_foreach((json_t *)(uintptr_t)values, name, value) {
+        if (cli->server.config != NULL && is_endpoint_setting(name) &&
+            strstr(how, "dry-run") == NULL) {
+            return client_bundle_fetch(&cli->server, &response, &ignored) == OK ? response : NULL;
+        }
+    }
+    return NULL;
+}
 
 enum errc settings_send(struct cli *cli, const char *scope, const json_t *values, const char *how,
                         json_t *changes, struct err *err) {
     char *document = json_guard_dump(values, JSON_COMPACT);
     AUTO(json_text_release)
     json_t *request = MEMBERS("scope", scope, "document", document, "how", how);
+    AUTO(json_text_release) json_t *before = read_endpoint(cli, values, how);
     AUTO(json_text_release) json_t *response = NULL;
     const enum errc code = server_retry(&cli->server, "ChangeSettings", request, &response, err);
+    bool waits = false;
     json_t *change;
     size_t i;
 
@@ -31,6 +54,10 @@ enum errc settings_send(struct cli *cli, const char *scope, const json_t *values
     json_array_foreach(code == OK ? member_get(response, "changes") : NULL, i, change) {
         member_set_text(change, "kind", "setting");
         CHECK(json_array_append(changes, change) == 0);
+        waits |= before != NULL && is_endpoint_setting(member_text(change, "name"));
+    }
+    if (waits) {
+        client_bundle_await(&cli->server, before);
     }
     return code;
 }

@@ -224,6 +224,7 @@ static enum errc install_pair(struct install *install, struct err *err) {
             key, cert);
     }
     if (code == OK) {
+        client_bundle_await(&cli->server, NULL);
         code = ask(install, arg_on(cli, "dry-run") ? "CheckCertificate" : "InstallCertificate",
                    &install->next, arg_on(cli, HOW_ACCEPT_LOCKOUT) ? HOW_ACCEPT_LOCKOUT : "",
                    &before, err);

@@ -53,6 +53,7 @@ static enum errc find_endpoints(struct cli *cli, struct machine_invitation *invi
         (void)!client_bundle_fetch(&cli->server, ret_response, &why);
         return OK;
     }
+    client_bundle_await(&cli->server, NULL);
     enum errc code = server_call(&cli->server, "ListEndpoints", NULL, ret_response, err);
     const json_t *response = *ret_response;
 

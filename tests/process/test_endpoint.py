@@ -266,6 +266,20 @@ def test_a_node_that_has_stored_a_removal_teaches_no_machine_the_authority(site)
         assert count(web) == 1, turn
 
 
+def test_a_command_sees_the_change_that_was_typed_just_before_it(site):
+    """A script leaves no time between two commands, but a node applies a change up to a second after it has stored it."""
+    for turn in range(3):
+        company = Company(site.folder, f"company-{turn}")
+        pair = company.issue(OLD, NEW)
+        site.admin("authority", "add", company.path)
+        eventually(lambda company=company: f"authority.{company.id}" in site.admin("config", "list", at=WEST), every=0.01)
+        site.admin("certificate", "install", *pair, "--dry-run", at=WEST)
+    for turn, region in enumerate([EAST, EAST, WEST, WEST]):
+        first, second = (site.old, site.new) if turn % 2 else (site.new, site.old)
+        site.admin("config", "set", f"api.public_url={first.url},{second.url}", at=region)
+        assert first.url in site.admin("user", "create", f"user-{turn}", "--env", at=region)
+
+
 def test_a_link_to_the_console_works_without_the_balancer(site):
     site.old.targets = []
     done = groups.run(site, EAST, "console")

@@ -641,7 +641,8 @@ static const struct pinned_op {
     {"ReviveCertificate", "POST /v1/certificates/revive",
      "{certificate:s!,request:s!,proof:s!,hosts:s}", "{certificate:s}"},
     {"ListEndpoints", "POST /v1/endpoints", "{how:s}",
-     "{endpoints:s,missing:s,public_urls:s,moves:s,authorities:s,stored_authorities:s,digest:s}"},
+     "{endpoints:s,missing:s,public_urls:s,moves:s,authorities:s,stored_authorities:s,digest:s,"
+     "applying:b}"},
     {"CheckNodeCertificates", "POST /v1/endpoints/check", "{scope:s!,urls:s,authorities:s}",
      "{objections:s,missing:s}"},
     {"CheckCertificate", "POST /v1/certificates/check", "{certificate:s!,how:s}",
