@@ -106,10 +106,10 @@ def journal(machine, unit):
     return machine.run(f"sudo journalctl --no-pager --output=cat --unit={unit}")
 
 
-def expect_failure(machine, unit, reason, log="systemctl status --full {}"):
+def expect_failure(machine, unit, reason):
     eventually(lambda: show(machine, unit, "ActiveState") == "failed", 60, 0.2, f"the failure of {unit}")
     assert show(machine, unit, "ExecMainStatus") == "243"
-    eventually(lambda: reason in machine.attempt(f"sudo {log.format(unit)}").stdout, every=0.2, what=reason)
+    eventually(lambda: reason in machine.attempt(f"sudo systemctl status --full {unit}").stdout, every=0.2, what=reason)
     assert starts(machine, unit) == []
 
 
@@ -197,8 +197,7 @@ def test_the_longest_name_is_served(machine, api):
     expect(machine, "long", "fits")
     define(machine, "longer", f"LoadCredential={name}nn:/run/redoubt/secrets")
     assert machine.attempt("sudo systemctl start longer").returncode != 0
-    # systemd's child writes this line and exits. `systemctl status` shows it only if journald has read the child's cgroup before that.
-    expect_failure(machine, "longer", "Failed at step CREDENTIALS", "journalctl --no-pager --output=cat UNIT={}.service")
+    expect_failure(machine, "longer", "Failed at step CREDENTIALS")
 
 
 def test_a_service_waits_for_the_server_at_boot(machine, region, api):
