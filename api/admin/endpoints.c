@@ -45,8 +45,8 @@ static const char *unless_empty(const char *text) {
     return text[0] != '\0' ? text : NULL;
 }
 
-/* Returns true if the node's store may have newer settings than those from which `endpoint` was
- * derived. The main thread reads the store only at intervals. */
+/* The main thread rebuilds `endpoint` from the stored settings at intervals. Returns true if those
+ * settings have changed since the last rebuild, or cannot be read. */
 static bool lags_store(const struct task *task, const struct public_endpoint *endpoint) {
     char hash[ENDPOINT_DIGEST + 1];
 

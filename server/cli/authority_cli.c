@@ -8,7 +8,6 @@
 
 #include <stdlib.h>
 
-/* A node applies the stored settings within a second or two. */
 static bool is_word(const char *text) {
     return strcmp(text, AUTHORITY_DEPLOYMENT) == 0 || strcmp(text, AUTHORITY_SYSTEM) == 0;
 }

@@ -12,7 +12,7 @@
 
 enum { APPLY_MS = 7 * 1000, POLL_MS = 100 };
 
-/* `former` is a digest of settings that are known to be replaced, or NULL. */
+/* Polls while the node is applying a change, or still reports the digest `former` (may be NULL). */
 static enum errc fetch(struct server *server, const char *former, json_t **ret, struct err *err) {
     AUTO(json_text_release) json_t *request = MEMBERS("how", "here");
     const uint64_t end_ms = world_mono_ms(world_system()) + APPLY_MS;

@@ -10,9 +10,9 @@
 /* Fetches the public URLs and the clients' authorities. The caller owns *ret, the response of
  * ListEndpoints. If the node is still applying a change to them, the call waits for that. */
 MUSTCHECK enum errc client_bundle_fetch(struct server *server, json_t **ret, struct err *err);
-/* Waits a few seconds at most, until the node has applied the changes that it has stored. If the
- * caller has made a change that may still be on its way to the node, `before` is the result of
- * client_bundle_fetch from before that change. Otherwise it is NULL. */
+/* Waits until the node has applied its stored URLs and authorities, and gives up after a few
+ * seconds. `before` is NULL, or an earlier response of client_bundle_fetch. With a response, the
+ * function also waits until the node's settings differ from it, which covers replication lag. */
 void client_bundle_await(struct server *server, const json_t *before);
 /* Writes the file, unless the server knows no authority, and returns its absolute path in `out`.
  * Returns false if there is no such file. */

@@ -15,16 +15,18 @@ static bool is_endpoint_setting(const char *name) {
     return strcmp(name, SETTING_PUBLIC_URL) == 0 || setting_is_authority(name);
 }
 
-/* The next command on this machine must see new URLs and authorities, so a change to them waits for
- * the local node. This function returns what the node has before the change, or NULL. */
+/* Returns the local node's ListEndpoints response, so that the caller can later tell when the node
+ * has applied `values`. Returns NULL if the call fails, or if there is nothing to wait for. */
 static json_t *read_endpoint(struct cli *cli, const json_t *values, const char *how) {
     json_t *response = NULL, *value;
     const char *name;
     struct err ignored;
 
+    if (cli->server.config == NULL || strstr(how, "dry-run") != NULL) {
+        return NULL;
+    }
     json_object_foreach((json_t *)(uintptr_t)values, name, value) {
-        if (cli->server.config != NULL && is_endpoint_setting(name) &&
-            strstr(how, "dry-run") == NULL) {
+        if (is_endpoint_setting(name)) {
             return client_bundle_fetch(&cli->server, &response, &ignored) == OK ? response : NULL;
         }
     }
@@ -56,6 +58,7 @@ enum errc settings_send(struct cli *cli, const char *scope, const json_t *values
         CHECK(json_array_append(changes, change) == 0);
         waits |= before != NULL && is_endpoint_setting(member_text(change, "name"));
     }
+    /* Without this wait, the next command could still print the former URL or authorities. */
     if (waits) {
         client_bundle_await(&cli->server, before);
     }
