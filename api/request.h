@@ -69,6 +69,7 @@ struct backup_manager;
 struct console_links;
 struct currency;
 struct recovery;
+struct rekey_board;
 struct shipper;
 struct sign_in_calls;
 struct telemetry;
@@ -150,6 +151,7 @@ struct service {
     const char
         *_Atomic peer_ca_key; /* the path of the CA's key; NULL: this node signs no certificates */
     struct endpoint_board *endpoint; /* see api/public_endpoint.h; may be NULL */
+    struct rekey_board *rekey;       /* see api/rekey_order.h; may be NULL */
     /* This member may be NULL only if no group needs a majority. */
     struct group_monitor *group_monitor;
     struct watch_hub *watch_hub; /* keeps the waiting requests of the change feed */

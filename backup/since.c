@@ -367,7 +367,8 @@ static enum since_kind judge_entry(const struct view *view, const struct note *n
 
     if (kind == DIRECTORY_ACCOUNT || kind == DIRECTORY_GROUP_ID ||
         kind == DIRECTORY_INSTANCE_PROFILE || kind == DIRECTORY_WITNESS_KEY ||
-        view_directory_entry(view, note->name, &entry) != OK || entry == NULL) {
+        kind == DIRECTORY_INCIDENT || view_directory_entry(view, note->name, &entry) != OK ||
+        entry == NULL) {
         return SINCE_KINDS;
     }
     was = note_of(entry);

@@ -43,6 +43,7 @@ struct keyring {
     uint8_t origin[KEYRING_KEY];
     uint8_t digest_key[KEYRING_KEY]; /* derived from the origin, as the one below */
     uint8_t token_key[KEYRING_KEY];
+    uint8_t token_salt[KEYRING_SALT];
     uint64_t ticks;
     struct cache_entry cache[CACHE_SETS][CACHE_WAYS];
 };
@@ -626,7 +627,28 @@ enum errc keyring_value_digest(struct keyring *keyring, const char *account, con
 }
 
 enum errc keyring_token_key(struct keyring *keyring, uint8_t out[32]) {
-    return take_key(keyring, keyring->token_key, out);
+    static const uint8_t none[KEYRING_SALT];
+    uint8_t key[KEYRING_KEY], salt[KEYRING_SALT];
+    const enum errc errc = take_key(keyring, keyring->token_key, out);
+
+    if (errc != OK) {
+        return errc;
+    }
+    keyring_lock(keyring);
+    memcpy(salt, keyring->token_salt, sizeof(salt));
+    keyring_unlock(keyring);
+    if (memcmp(salt, none, sizeof(salt)) != 0) {
+        memcpy(key, out, sizeof(key));
+        digest_hmac(key, sizeof(key), salt, sizeof(salt), out);
+        wipe(key, sizeof(key));
+    }
+    return OK;
+}
+
+void keyring_set_token_salt(struct keyring *keyring, const uint8_t salt[KEYRING_SALT]) {
+    keyring_lock(keyring);
+    memcpy(keyring->token_salt, salt, KEYRING_SALT);
+    keyring_unlock(keyring);
 }
 
 static struct gcm_binding own_binding(const struct keyring *keyring, const char *what,

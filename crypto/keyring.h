@@ -150,6 +150,8 @@ MUSTCHECK enum errc keyring_value_digest(struct keyring *keyring, const char *ac
 /* A key for authenticating tokens that we hand out (NextToken), derived from the origin. To be
  * wiped. ERR_SEALED. */
 MUSTCHECK enum errc keyring_token_key(struct keyring *keyring, uint8_t out[32]);
+/* Replaces that key by one that also depends on `salt`. Zeros stand for no salt. */
+void keyring_set_token_salt(struct keyring *keyring, const uint8_t salt[KEYRING_SALT]);
 
 /* One key encrypts backups. With the other, nodes prove to each other that they have a root key. */
 enum keyring_purpose { KEYRING_FOR_BACKUPS, KEYRING_FOR_NODE_PROOFS };

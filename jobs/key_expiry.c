@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "storage/groups/group_quorum.h"
 #include "storage/groups/owned_keys.h"
+#include "storage/incident.h"
 #include "storage/kms.h"
 #include "storage/related_keys.h"
 
@@ -23,12 +24,13 @@ static const Redoubt__Key *find_over(const Redoubt__Key *key, int64_t now_ms) {
 
 /* A disabled key is not rotated; when it is enabled again it is due at once. Multi-Region keys
  * outside a group are rotated by jobs/key_syncer.c. */
-static bool is_old(const Redoubt__Key *key, int64_t now_ms) {
+static bool is_old(const Redoubt__Key *key, int64_t exposed_ms, int64_t now_ms) {
     int64_t next_ms;
 
-    return !key_is_exchanged(key) && key_is_enabled_somewhere(key) &&
-           kms_awaited_version(key) == NULL && kms_next_rotation(key, &next_ms) &&
-           next_ms <= now_ms;
+    return !key_is_exchanged(key) && kms_awaited_version(key) == NULL &&
+           (kms_is_exposed(key, exposed_ms, now_ms) ||
+            (key_is_enabled_somewhere(key) && kms_next_rotation(key, &next_ms) &&
+             next_ms <= now_ms));
 }
 
 /* Sets *ret to true if a majority of the voters, and at least one other member, has the key's
@@ -54,7 +56,7 @@ static enum errc is_stored_widely(const struct view *view, const Redoubt__Group 
 struct search {
     const struct view *view;
     const Redoubt__Groups *groups;
-    int64_t now_ms;
+    int64_t now_ms, exposed_ms;
     struct key_tasks *found;
     enum errc code;
 };
@@ -66,15 +68,16 @@ static bool look_at_key(void *arg, const char *account, const Redoubt__Key *key)
     const Redoubt__Group *group = groups_find_owner(search->groups, key);
     bool may_complete = kms_awaited_version(key) != NULL;
 
-    found->has_awaited =
-        found->has_awaited || may_complete || (key->group != NULL && is_old(key, search->now_ms));
+    found->has_awaited = found->has_awaited || may_complete ||
+                         (key->group != NULL && is_old(key, search->exposed_ms, search->now_ms));
     if (group != NULL && group_role(group, search->groups->region, NULL) != GROUP_PRIMARY) {
         return true;
     }
     if (group != NULL && may_complete) {
         search->code = is_stored_widely(search->view, group, key, &may_complete);
     }
-    if (may_complete || find_over(key, search->now_ms) != NULL || is_old(key, search->now_ms)) {
+    if (may_complete || find_over(key, search->now_ms) != NULL ||
+        is_old(key, search->exposed_ms, search->now_ms)) {
         struct key_task *task = &found->items[found->n++];
         (void)snprintf(task->account, sizeof(task->account), "%s", account);
         (void)snprintf(task->key_id, sizeof(task->key_id), "%s", key->id);
@@ -85,7 +88,11 @@ static bool look_at_key(void *arg, const char *account, const Redoubt__Key *key)
 enum errc key_jobs_find(const struct view *view, int64_t now_ms, struct key_tasks *ret) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     enum errc code = view_groups(view, &groups);
-    struct search search = {.view = view, .groups = groups, .now_ms = now_ms, .found = ret};
+    struct search search = {.view = view,
+                            .groups = groups,
+                            .now_ms = now_ms,
+                            .exposed_ms = incident_keys_ms(view),
+                            .found = ret};
 
     ret->n = 0;
     ret->has_awaited = false;
@@ -144,7 +151,8 @@ struct proposal *key_jobs_propose(const struct view *view, struct keyring *keyri
         LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
     } else if (key != NULL && find_over(key, now_ms) != NULL) {
         proposal = propose_purge(task, key, now_ms);
-    } else if (key != NULL && (is_old(key, now_ms) || kms_awaited_version(key) != NULL)) {
+    } else if (key != NULL &&
+               (is_old(key, incident_keys_ms(view), now_ms) || kms_awaited_version(key) != NULL)) {
         proposal = propose_rotation(keyring, world, task, key, now_ms);
     }
     redoubt__key__free_unpacked(key, NULL);

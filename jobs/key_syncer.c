@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "net/test_controls.h"
+#include "storage/incident.h"
 #include "storage/related_keys.h"
 
 #include <stdio.h>
@@ -169,6 +170,7 @@ static enum errc renew_view(struct key_syncer *syncer) {
     syncer->site.view = view_new(syncer->service->engine);
     syncer->site.now_ms = region_clock_date_ms(syncer->service->clock);
     syncer->site.is_early = !region_clock_may_remove(syncer->service->clock, syncer->site.now_ms);
+    syncer->site.exposed_ms = syncer->site.view != NULL ? incident_keys_ms(syncer->site.view) : 0;
     return syncer->site.view != NULL ? OK : err_default(&syncer->err, ERR_NO_MEMORY);
 }
 

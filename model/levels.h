@@ -112,6 +112,8 @@ enum {
     LEVEL_OF_UNIFIED_KEYS = 13,
     /* The settings name public URLs and authorities, and a machine records which of them it has. */
     LEVEL_OF_PUBLIC_ENDPOINT = 13,
+    /* Regions know each other's nodes, and the deployment can replace all its keys. */
+    LEVEL_OF_REKEYING = 13,
     /* A deleted access key can return from a backup into the running directory. */
     LEVEL_OF_UNDO = 13,
 };

@@ -31,7 +31,7 @@ static struct transfer *transfer_take(struct peer_client *client) {
     struct transfer *transfer = client->idle;
 
     if (transfer == NULL) {
-        return transfer_new(client->faults);
+        return transfer_new(client->regions, client->faults);
     }
     client->idle = transfer->next_idle;
     client->n_idle--;
@@ -160,6 +160,11 @@ void transfer_finish(struct peer_client *client, struct transfer *transfer, CURL
     (void)curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     if (transfer->is_over_limit || result == CURLE_FILESIZE_EXCEEDED) {
         (void)snprintf(error, sizeof(error), "the response is too large");
+    } else if (transfer->is_shunned) {
+        (void)snprintf(error, sizeof(error),
+                       "the node at %.100s was removed from its region. If it is a member again, "
+                       "run `redoubt region add`",
+                       transfer->route.host);
     } else if (result != CURLE_OK) {
         (void)snprintf(error, sizeof(error), "%s",
                        transfer->error[0] != '\0' ? transfer->error : curl_easy_strerror(result));

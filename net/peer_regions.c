@@ -6,6 +6,7 @@
 #include "model/json_struct.h"
 #include "net/cloud_address.h"
 #include "net/peer_route.h"
+#include "storage/known_nodes.h"
 
 #include <limits.h>
 #include <pthread.h>
@@ -171,6 +172,7 @@ static void table_free(struct table *table) {
         free(table->entries[i].added);
         free(table->entries[i].learned);
         free(table->entries[i].all);
+        free(table->entries[i].removed_nodes);
     }
     free(table);
 }
@@ -325,6 +327,21 @@ static bool overlay_record(void *arg, const Redoubt__Peer *record) {
     return overlay->code == OK;
 }
 
+static enum errc read_removed_nodes(const struct view *view, struct peer_region *entry) {
+    struct removed_nodes removed;
+    const enum errc code = view_removed_nodes(view, entry->name, &removed);
+
+    if (code != OK || removed.n == 0) {
+        return code;
+    }
+    entry->removed_nodes = malloc(sizeof(removed));
+    if (entry->removed_nodes == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *entry->removed_nodes = removed;
+    return OK;
+}
+
 /* The configuration's, as they were before anything was said about them. */
 static enum errc copy_configured(const struct table *from, struct table *to) {
     for (size_t i = 0; i < from->n; i++) {
@@ -378,6 +395,9 @@ enum errc peer_regions_read(struct peer_regions *regions, const struct view *vie
     }
     if (code == OK) {
         code = overlay.code;
+    }
+    for (size_t i = 0; code == OK && i < overlay.table->n; i++) {
+        code = read_removed_nodes(view, &overlay.table->entries[i]);
     }
     if (code == OK && !table_close(overlay.table)) {
         code = ERR_NO_MEMORY;
@@ -454,6 +474,19 @@ uint64_t peer_regions_generation(struct peer_regions *regions, const char *name)
 
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
     return generation;
+}
+
+bool peer_regions_have_removed(struct peer_regions *regions, const char *name, uint64_t node) {
+    if (regions == NULL) {
+        return false;
+    }
+    CHECK(pthread_mutex_lock(&regions->lock) == 0);
+    const struct peer_region *entry = table_find(regions->table, name);
+    const bool has = entry != NULL && entry->removed_nodes != NULL &&
+                     (node == 0 || removed_nodes_have(entry->removed_nodes, node));
+
+    CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+    return has;
 }
 
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name) {

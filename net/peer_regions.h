@@ -18,6 +18,7 @@
 
 struct json_struct;
 struct peer_regions;
+struct removed_nodes;
 
 /* This prefix marks a list of addresses as a witness's, in [peers] and in stored records. */
 #define WITNESS_PREFIX       "witness@"
@@ -85,7 +86,8 @@ struct peer_region {
     bool is_invited;
     /* Only this generation of the site is called, and served (crypto/tls/tls.h). */
     uint64_t generation, configured_generation;
-    size_t current; /* place of the address that took the last connection */
+    struct removed_nodes *removed_nodes; /* NULL if the region has removed none */
+    size_t current;                      /* place of the address that took the last connection */
 };
 
 /* Copies. ERR_INVALID_PARAMETER: a region that is given twice, or an address that is none;
@@ -113,6 +115,9 @@ bool peer_regions_is_isolated(struct peer_regions *regions, const char *name);
 bool peer_regions_trust(struct peer_regions *regions, const char *name);
 /* Returns 0 for an unknown region. A removed peer keeps its generation. */
 uint64_t peer_regions_generation(struct peer_regions *regions, const char *name);
+/* Returns true if the peer has reported that it has removed this node. With a `node` of 0, returns
+ * true if it has removed any. NULL knows nobody. */
+bool peer_regions_have_removed(struct peer_regions *regions, const char *name, uint64_t node);
 /* Nothing is to be shipped there for now. */
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name);
 /* Another one whenever anything has changed. */

@@ -84,12 +84,31 @@ static int drop_on_close(void *arg, curl_socket_t fd, curlsocktype purpose) {
                                                                          : CURL_SOCKOPT_ERROR;
 }
 
+/* The address of a removed node may stay in [peers], and its certificate stays valid. */
+static bool meets_removed_node(const struct transfer *transfer) {
+    const struct peer_call *call = transfer->call;
+    const struct curl_tlssessioninfo *session = NULL;
+
+    if (call->node != 0 || !peer_regions_have_removed(transfer->regions, call->region, 0) ||
+        curl_easy_getinfo(transfer->easy, CURLINFO_TLS_SSL_PTR, &session) != CURLE_OK ||
+        session->backend != CURLSSLBACKEND_OPENSSL || session->internals == NULL) {
+        return false;
+    }
+    const uint64_t node = tls_peer_node(session->internals);
+
+    return node != 0 && peer_regions_have_removed(transfer->regions, call->region, node);
+}
+
 /* Called when a connection stands and nothing of this request has been written to it, and never
  * again before it is. */
 static int note_begin(void *arg, char *local_ip, char *remote_ip, int local_port, int remote_port) {
     struct transfer *transfer = arg;
 
     (void)local_ip, (void)remote_ip, (void)local_port, (void)remote_port;
+    transfer->is_shunned = meets_removed_node(transfer);
+    if (transfer->is_shunned) {
+        return CURL_PREREQFUNC_ABORT;
+    }
     transfer->is_begun = true;
     transfer->begun_ms = world_mono_ms(world_system());
     if (transfer->faults != NULL) {
@@ -165,12 +184,13 @@ void transfer_free(struct transfer *transfer) {
     free(transfer);
 }
 
-struct transfer *transfer_new(struct link_faults *faults) {
+struct transfer *transfer_new(struct peer_regions *regions, struct link_faults *faults) {
     struct transfer *transfer = calloc(1, sizeof(*transfer));
 
     if (transfer == NULL) {
         return NULL;
     }
+    transfer->regions = regions;
     transfer->faults = faults;
     transfer->easy = curl_library_new_handle();
     if (transfer->easy == NULL || !transfer_set_security(transfer->easy) ||
@@ -242,6 +262,7 @@ bool transfer_set_route(struct transfer *transfer, const struct resolved *addres
         return false;
     }
     transfer->error[0] = '\0';
+    transfer->is_shunned = false;
     transfer->routed_ms = now_ms;
     return transfer_set_place(transfer, addresses) && transfer_set_identity(transfer, terms) &&
            curl_easy_setopt(transfer->easy, CURLOPT_URL, url) == CURLE_OK &&
@@ -259,7 +280,7 @@ bool transfer_set_call(struct transfer *transfer, struct peer_call *call) {
     transfer->call = call;
     transfer->sent = 0;
     transfer->head_len = 0;
-    transfer->is_over_limit = false;
+    transfer->is_over_limit = transfer->is_shunned = false;
     transfer->error[0] = '\0';
     transfer->is_begun = false;
     transfer->is_refused = false;

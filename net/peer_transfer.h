@@ -43,11 +43,13 @@ struct transfer {
     size_t sent;     /* bytes of the body so far */
     size_t head_len; /* bytes of response head so far */
     bool is_over_limit;
+    bool is_shunned;  /* this attempt has met a node that its region has removed */
     bool is_repeated; /* on a connection of its own, as the kept one was closed */
     char error[CURL_ERROR_SIZE];
 
-    struct link_faults *faults; /* borrowed; NULL: there are none */
-    bool is_refused;            /* by a fault: a connection, or the request on one */
+    struct peer_regions *regions; /* borrowed */
+    struct link_faults *faults;   /* borrowed; NULL: there are none */
+    bool is_refused;              /* by a fault: a connection, or the request on one */
     enum transfer_hold hold;
     uint64_t hold_until_ms;
 };
@@ -66,8 +68,8 @@ struct transfer_terms {
     long idle_s;              /* without an answer for longer, it is not; 1 to CONNECTION_IDLE_S */
 };
 
-/* Returns owned; NULL without memory. Borrows `faults`, which may be NULL. */
-struct transfer *transfer_new(struct link_faults *faults);
+/* Returns owned; NULL without memory. Borrows both arguments. `faults` may be NULL. */
+struct transfer *transfer_new(struct peer_regions *regions, struct link_faults *faults);
 void transfer_free(struct transfer *transfer);
 /* Without what was of the last call; idle. */
 void transfer_clear(struct transfer *transfer);

@@ -124,6 +124,11 @@ static enum errc write_entry(const struct directory_eyes *eyes,
     enum errc code = OK;
 
     lend(entry, level, &open);
+    /* A thief may have the key that seals this page, and must not learn the next one from it. */
+    if (eyes->is_for_witness && entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_WITNESS_KEY &&
+        entry->witness_key->is_pending) {
+        open.of.witness_key.secret.len = 0;
+    }
     if (directory_secret(put, &own) && own.sealed->len > 0) {
         CHECK((const void *)put->access_key == &open.of); /* the stored entry must not change */
         code = directory_secret_open(eyes->keyring, put, &secret);

@@ -25,6 +25,7 @@ struct directory_eyes {
     const struct view *view;
     struct keyring *keyring;
     const char *setting; /* [identity] home; only answers use it, and it may be NULL */
+    bool is_for_witness; /* the page is sealed for a witness afterwards */
 };
 
 /* Never NULL: where nothing was written yet, one whose home is `region`. Owned by the caller:

@@ -42,6 +42,7 @@ static const struct command_family families[] = {
     {"config", OPERATE, "Change, show and check the settings"},
     {"node", OPERATE, "Add, remove and repair the nodes of a region"},
     {"key", OPERATE, "Manage the region's root key, and seal or unseal a node"},
+    {"rekey", OPERATE, "Shut a stolen node out, and replace the keys that it had"},
     {"rotation", OPERATE, "Rotate secrets, and show the results of rotations"},
     {"audit", OPERATE, "Search and verify the audit trail"},
     {"protect", REGIONS, NULL},

@@ -122,7 +122,7 @@ static void read_node(const struct parts *parts, const struct public_endpoint *f
         APPEND(endpoint->urls, url.text);
     }
     /* The file is unreadable for a moment while an operator replaces it. */
-    if (tls_authorities_read(config->peer_ca, endpoint->own_authorities, NULL) != OK &&
+    if (tls_authorities_read(config->authority.of_api, endpoint->own_authorities, NULL) != OK &&
         former != NULL) {
         memcpy(endpoint->own_authorities, former->own_authorities, AUTHORITIES_TEXT);
     }

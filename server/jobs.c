@@ -1,11 +1,13 @@
 #include "server/jobs.h"
 
 #include "api/copies/copier.h"
+#include "api/peer/known_node_lists.h"
 #include "api/serving/recovery.h"
 #include "api/status/census.h"
 #include "api/status/link_probes.h"
 #include "api/status/url_probes.h"
 #include "jobs/access_day_sender.h"
+#include "jobs/exposed_secrets.h"
 #include "jobs/identity_keeper.h"
 #include "jobs/key_copy_sender.h"
 #include "jobs/key_syncer.h"
@@ -58,9 +60,11 @@ void jobs_start(struct parts *parts) {
         [JOB_DUE_WORK] = {service->test != NULL ? due_work_job : NULL, &options->due_work},
         [JOB_DUPLICATES] = {service->test == NULL ? duplicates_job : NULL, parts},
         [JOB_EXPIRY] = {expiry_job, &options->expiry},
+        [JOB_EXPOSED_SECRETS] = {service->test == NULL ? exposed_secrets_job : NULL, service},
         [JOB_IDENTITY_KEEPER] = {identity_keeper_job, service},
         [JOB_KEY_COPIES] = {key_copies_job, service},
         [JOB_KEY_EXCHANGE] = {key_syncer_job, service},
+        [JOB_KNOWN_NODES] = {service->test == NULL ? known_nodes_job : NULL, service},
         [JOB_LINK_PROBES] = {link_probes_job, service},
         [JOB_OWN_KEY_USES] = {own_key_uses_job, service},
         [JOB_PEER_KEY_USES] = {peer_key_uses_job, service},

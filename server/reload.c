@@ -8,6 +8,7 @@
 #include "server/config/stored_settings.h"
 #include "server/endpoint_keeper.h"
 #include "server/live_parts.h"
+#include "server/rekey_keeper.h"
 #include "server/settings_report.h"
 #include "storage/engine/key.h"
 
@@ -41,6 +42,7 @@ static struct config *find_next(const struct config *running, const struct confi
     }
     if (next != NULL) {
         memcpy(next->configured, wanted->configured, sizeof(next->configured));
+        next->authority = wanted->authority;
     }
     return next;
 }
@@ -102,6 +104,7 @@ static void adopt(struct parts *parts, const struct config *next, struct counts 
     }
     memcpy(parts->config->sources, next->sources, sizeof(next->sources));
     memcpy(parts->config->configured, next->configured, sizeof(next->configured));
+    parts->config->authority = next->authority;
 }
 
 /* The events of a change are logged at the old or the new level, whichever is more verbose. The
@@ -174,12 +177,19 @@ static bool has_work(const struct parts *parts) {
 
 /* Returns true if the paths that the node should use have changed. */
 static bool select_certificates(struct config *wanted) {
-    char api[CONFIG_TEXT], peer[CONFIG_TEXT];
+    const char *const paths[] = {wanted->api_cert, wanted->peer_cert, wanted->peer_ca,
+                                 wanted->peer_ca_key};
+    char former[ARRAY_LEN(paths)][CONFIG_TEXT];
+    bool has_moved = false;
 
-    memcpy(api, wanted->api_cert, CONFIG_TEXT);
-    memcpy(peer, wanted->peer_cert, CONFIG_TEXT);
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        memcpy(former[i], paths[i], CONFIG_TEXT);
+    }
     renewed_files_select(wanted);
-    return strcmp(api, wanted->api_cert) != 0 || strcmp(peer, wanted->peer_cert) != 0;
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        has_moved = has_moved || strcmp(former[i], paths[i]) != 0;
+    }
+    return has_moved;
 }
 
 /* Returns true if the public URLs or the clients' authorities have changed. */
@@ -202,14 +212,16 @@ void reload_follow(struct parts *parts, bool reads_files) {
     const bool has_tried = renewal_collect(&parts->renewal);
     const bool is_first = is_read && (parts->service.own_reasons & REASON(UNCONFIGURED)) != 0;
 
-    if (!reads_files && !is_new && !is_first && !has_tried &&
-        !renewal_wants_look(&parts->renewal)) {
+    rekey_keeper_follow_incident(parts);
+    if (!atomic_exchange(&parts->rekey_board.has_news, false) && !reads_files && !is_new &&
+        !is_first && !has_tried && !renewal_wants_look(&parts->renewal)) {
         return;
     }
     if (is_new) {
         stored_settings_merge(parts->wanted, &stored);
         parts->following.digest = digest;
     }
+    const bool has_new_trust = rekey_keeper_write_files(parts);
     const bool has_moved = select_certificates(parts->wanted);
 
     if (is_new || has_moved || (now_ms >= parts->following.retry_ms && has_work(parts))) {
@@ -220,10 +232,12 @@ void reload_follow(struct parts *parts, bool reads_files) {
     const bool may_admit = update_endpoint(parts) && metric_now_at(METRIC_CERTIFICATE_REFUSED,
                                                                    METRIC_CERTIFICATE_API, 0) != 0;
 
-    if (has_moved || may_admit || (has_tried && parts->renewal.outcome.code == OK) ||
+    if (has_moved || has_new_trust || may_admit ||
+        (has_tried && parts->renewal.outcome.code == OK) ||
         (reads_files && certificates_check(&parts->certificates))) {
         reload_certificates(parts);
     }
+    rekey_keeper_publish(parts);
     if (is_read || parts->service.is_witness) {
         renewal_look(&parts->renewal, &parts->service, parts->config);
     }

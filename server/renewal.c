@@ -1,8 +1,11 @@
 #include "server/renewal.h"
 
+#include "api/rekey_order.h"
+#include "base/folder.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "cluster/raft/transport/member.h"
+#include "crypto/key_file.h"
 #include "crypto/tls/tls_hosts.h"
 #include "crypto/tls/tls_renewal.h"
 #include "net/public_urls.h"
@@ -27,6 +30,7 @@ enum {
 
 struct attempt {
     struct renewal *renewal;
+    const char *path;
     const json_t *request;
     bool has_expired; /* no listener accepts the node's certificate any more */
     json_t *response; /* owned; NULL until a node has signed */
@@ -40,8 +44,8 @@ static void ask(struct attempt *attempt, const char *label, const char *address)
                              .ca_path = renewal->config->peer_ca,
                              .cert_path = attempt->has_expired ? NULL : renewal->config->peer_cert,
                              .key_path = attempt->has_expired ? NULL : renewal->config->peer_key,
-                             .path = attempt->has_expired ? "/v1/certificates/revive"
-                                                          : "/v1/certificates/renew",
+                             .path =
+                                 attempt->has_expired ? "/v1/certificates/revive" : attempt->path,
                              .timeout_ms = CALL_MS,
                              .is_cancelled = &renewal->is_cancelled};
     struct err why;
@@ -113,6 +117,7 @@ static void obtain(struct renewal *renewal, const struct tls_renewal *order,
                 (const char *)order->request.data, "proof", (const char *)order->proof.data,
                 "hosts", renewal->kind == CERTIFICATE_API ? renewal->hosts : "");
     struct attempt attempt = {.renewal = renewal,
+                              .path = "/v1/certificates/renew",
                               .request = request,
                               .has_expired = renewal->kind == CERTIFICATE_PEER &&
                                              facts->ends_s <= world_wall_ms(world_system()) / 1000};
@@ -139,6 +144,47 @@ static void obtain(struct renewal *renewal, const struct tls_renewal *order,
             (const char *)order->key.data, &renewal->outcome);
     }
     json_decref(attempt.response);
+}
+
+static enum errc store_key(const struct config *config, const struct rekey_order *order,
+                           const char *key, struct err *err) {
+    char path[PATH_MAX];
+    enum errc code = folder_path(path, config->data, REKEY_NEXT_KEY_FILE, NULL, err);
+
+    code = code == OK ? key_file_replace(path, KEY_FILE_PRIVATE, key, strlen(key), err) : code;
+    return code == OK && !tls_words_have_key(order->authority, path)
+               ? err_set(err, ERR_CRYPTO, "another node has sent a key that is not the authority's")
+               : code;
+}
+
+/* The main thread then moves the key into its place (server/rekey_keeper.c). */
+static void fetch_key(void *arg) {
+    struct renewal *renewal = arg;
+    const struct config *config = renewal->config;
+    AUTO(rekey_message_fini) struct rekey_message message;
+    char text[REKEY_KEY_REQUEST], proof[TLS_PROOF_TEXT + 1] = "";
+    struct tls_name name;
+
+    (void)err_set(&renewal->outcome, ERR_RESOURCE_NOT_FOUND,
+                  "no node hands out the new authority's key");
+    if (rekey_message_load(config->data, &message) &&
+        tls_cert_name(config->peer_cert, &name, &renewal->outcome) == OK) {
+        rekey_key_request(&message.order, config->region, name.node, text);
+        (void)!tls_proof_make(config->peer_ca_key, REKEY_KEY_LABEL, text, proof, &renewal->outcome);
+    }
+    AUTO(json_text_release) json_t *request = MEMBERS("proof", proof);
+    struct attempt attempt = {.renewal = renewal, .path = AUTHORITY_KEY_PATH, .request = request};
+
+    if (proof[0] != '\0') {
+        ask_own_region(&attempt);
+        ask_other_regions(&attempt);
+    }
+    if (attempt.response != NULL) {
+        renewal->outcome.code = store_key(config, &message.order,
+                                          member_text(attempt.response, "key"), &renewal->outcome);
+    }
+    json_decref(attempt.response);
+    atomic_store(&renewal->is_done, true);
 }
 
 static void run(void *arg) {
@@ -171,7 +217,8 @@ static bool lacks_names(struct renewal *renewal, const struct config *config,
     return renewal->lacks_names || !tls_hosts_cover(renewal->hosts, in_use->hosts);
 }
 
-/* A certificate that ends with its authority cannot be made to last longer. */
+/* A certificate that ends with its authority cannot be made to last longer. In the first stage of
+ * `redoubt rekey`, some nodes and clients would refuse any new certificate. */
 static bool is_due(struct renewal *renewal, const struct config *config,
                    enum certificate_kind kind) {
     const struct tls_files files = config_files_in_use(config, kind);
@@ -179,12 +226,14 @@ static bool is_due(struct renewal *renewal, const struct config *config,
     int64_t authority_ends_s = 0;
     struct tls_facts facts;
 
-    if (files.cert_path[0] == '\0' || tls_facts_read(&files, &facts, NULL) != OK || !facts.is_own ||
+    if (renewal->rekey_stage == REKEY_TRUST || files.cert_path[0] == '\0' ||
+        tls_facts_read(&files, &facts, NULL) != OK || !facts.is_own ||
         (kind == CERTIFICATE_API) != (facts.name.region[0] == '\0') ||
         tls_cert_expiry(config->peer_ca, &authority_ends_s, NULL) != OK) {
         return false;
     }
     return (kind == CERTIFICATE_API && lacks_names(renewal, config, &facts)) ||
+           (renewal->rekey_stage == REKEY_RENEW && !facts.is_of_first) ||
            (facts.ends_s - now_s < RENEW_BEFORE_S && facts.ends_s < authority_ends_s);
 }
 
@@ -202,7 +251,7 @@ void renewal_look(struct renewal *renewal, const struct service *service,
     const bool is_api_due = config->renews && is_due(renewal, config, CERTIFICATE_API);
     const bool is_peer_due = config->renews && is_due(renewal, config, CERTIFICATE_PEER);
 
-    if (!is_peer_due && !is_api_due) {
+    if (!is_peer_due && !is_api_due && !renewal->wants_key) {
         set_failing(renewal, false);
         renewal_hurry(renewal);
         return;
@@ -212,9 +261,13 @@ void renewal_look(struct renewal *renewal, const struct service *service,
     }
     renewal->config = config_copy(config);
     renewal->service = service;
-    renewal->kind = is_peer_due ? CERTIFICATE_PEER : CERTIFICATE_API;
+    renewal->kind = is_peer_due  ? CERTIFICATE_PEER
+                    : is_api_due ? CERTIFICATE_API
+                                 : CERTIFICATE_KINDS;
     atomic_store(&renewal->is_done, false);
-    if (renewal->config != NULL && !thread_start(&renewal->thread, "renewal", run, renewal)) {
+    if (renewal->config != NULL &&
+        !thread_start(&renewal->thread, "renewal", is_peer_due || is_api_due ? run : fetch_key,
+                      renewal)) {
         config_free(renewal->config);
         renewal->config = NULL;
     }
@@ -232,7 +285,9 @@ bool renewal_collect(struct renewal *renewal) {
     if (renewal->config == NULL || !atomic_load(&renewal->is_done)) {
         return false;
     }
-    const char *name = renewal->kind == CERTIFICATE_API ? "api" : "peer";
+    const char *name = renewal->kind == CERTIFICATE_API    ? "api"
+                       : renewal->kind == CERTIFICATE_PEER ? "peer"
+                                                           : "authority";
 
     join(renewal);
     renewal->pause_ms = renewal->pause_ms == 0 ? PAUSE_FIRST_MS : 2 * renewal->pause_ms;

@@ -14,13 +14,15 @@
 /* A zeroed struct is idle. It must not move while an attempt runs. */
 struct renewal {
     bool is_failing;
-    bool lacks_names;           /* the API's certificate lacks a name that a renewal would add */
+    bool lacks_names;     /* the API's certificate lacks a name that a renewal would add */
+    uint64_t rekey_stage; /* the stage of the order that the node follows, or 0 */
+    bool wants_key;       /* the node has the former authority's key, and lacks the new one's */
     uint64_t next_ms, pause_ms; /* no attempt begins before `next_ms` */
 
     /* The thread uses the following members while `config` is set. */
     struct config *config; /* owned; a copy without peers */
     const struct service *service;
-    enum certificate_kind kind;
+    enum certificate_kind kind;    /* CERTIFICATE_KINDS stands for the authority's key */
     char hosts[TLS_HOSTS_MAX + 1]; /* for the API's new certificate */
     struct thread thread;
     struct err outcome;

@@ -80,6 +80,7 @@ static enum errc read_files(struct parts *parts, struct err *err) {
 
     settings_board_init(&parts->settings_board);
     endpoint_board_init(&parts->endpoint_board);
+    rekey_board_init(&parts->rekey_board);
     code = code == OK ? live_settings_prepare(&parts->live, config, true, err) : code;
     code = code == OK ? live_parts_set_texts(parts, config, err) : code;
     if (code == OK) {
@@ -118,6 +119,7 @@ static void free_files(struct parts *parts) {
     live_settings_free(&parts->live);
     settings_board_fini(&parts->settings_board);
     endpoint_board_fini(&parts->endpoint_board);
+    rekey_board_fini(&parts->rekey_board);
     config_free(parts->wanted);
 }
 
@@ -605,7 +607,8 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .quotas = &config->quotas,
                     .check_setting = stored_setting_check,
                     .settings = &parts->settings_board,
-                    .endpoint = &parts->endpoint_board},
+                    .endpoint = &parts->endpoint_board,
+                    .rekey = &parts->rekey_board},
     };
     if (test != NULL) {
         parts->test_world = world_shifted(&test->clock_offset_ms);

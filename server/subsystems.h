@@ -3,6 +3,7 @@
 #define SERVER_SUBSYSTEMS_H
 
 #include "api/public_endpoint.h"
+#include "api/rekey_order.h"
 #include "api/request.h"
 #include "api/status/telemetry.h"
 #include "cluster/root_key/root_key_manager.h"
@@ -31,6 +32,13 @@ struct parts {
     } following;
     struct settings_board settings_board;
     struct endpoint_board endpoint_board;
+    struct rekey_board rekey_board;
+    struct {
+        int64_t started_ms; /* the files are those of this order, at `stage` */
+        uint64_t stage;
+        int64_t keys_ms; /* see struct incident */
+        uint64_t hurry_until_ms;
+    } rekeying; /* belongs to rekey_keeper.h */
     struct renewal renewal;
     struct root_key_cache *root_key_cache; /* borrowed */
     struct service service;                /* owns the objects that it points to, except `faults` */

@@ -223,6 +223,7 @@ static void apply_commands(struct fsm *fsm, uint64_t index, const struct core_en
         }
         fsm->has_new_peers = fsm->has_new_peers ||
                              envelope_type(entry->data + at) == COMMAND_PEER_SET ||
+                             envelope_type(entry->data + at) == COMMAND_KNOWN_NODES_SET ||
                              envelope_type(entry->data + at) == COMMAND_PEER_REMOVE;
         at += used;
         place++;

@@ -106,8 +106,8 @@ static void newer_parts_of(const Redoubt__DirectoryEntry *entry, struct parts *r
                               entry->open_id_provider->id};
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE) {
         *ret = (struct parts){DIRECTORY_MACHINE, entry->machine->account, entry->machine->name};
-    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_WITNESS_KEY) {
-        *ret = (struct parts){DIRECTORY_WITNESS_KEY, "", WITNESS_KEY_ID};
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_INCIDENT) {
+        *ret = (struct parts){DIRECTORY_INCIDENT, "", INCIDENT_ID};
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_SETTINGS) {
         *ret = (struct parts){DIRECTORY_SETTINGS, "", entry->settings->scope};
     }
@@ -129,6 +129,9 @@ static bool parts_of(const Redoubt__DirectoryEntry *entry, char number[16], stru
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_SESSION_KEY) {
         (void)snprintf(number, 16, "%u", (unsigned)entry->session_key->number);
         *ret = (struct parts){DIRECTORY_SESSION_KEY, "", number};
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_WITNESS_KEY) {
+        (void)snprintf(number, 16, "%u", (unsigned)witness_key_number(entry->witness_key));
+        *ret = (struct parts){DIRECTORY_WITNESS_KEY, "", number};
     }
     return ret->kind != DIRECTORY_KINDS && ret->account != NULL && ret->name != NULL;
 }
@@ -253,6 +256,8 @@ bool directory_entry_is_whole(const Redoubt__DirectoryEntry *entry) {
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_GROUP_ID || group_id_is_whole(entry->group_id)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_SETTINGS ||
             tags_are_whole(entry->settings->values, entry->settings->n_values)) &&
+           (who != REDOUBT__DIRECTORY_ENTRY__WHO_INCIDENT ||
+            (entry->incident->stolen != NULL && entry->incident->regions != NULL)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE || machine_is_whole(entry->machine)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_INSTANCE_PROFILE ||
             profile_is_whole(entry->instance_profile)) &&
@@ -273,6 +278,9 @@ enum directory_kind directory_kind_of(const char *name) {
 unsigned directory_kind_level(enum directory_kind kind) {
     return kinds[kind].level;
 }
+
+const char *const directory_secret_prefixes[DIRECTORY_SECRET_KINDS] = {
+    "access-key/", "session-key/", "machine/", "witness-key/"};
 
 bool directory_secret(const Redoubt__DirectoryEntry *entry, struct directory_secret *ret) {
     if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY) {
@@ -296,8 +304,10 @@ bool directory_secret(const Redoubt__DirectoryEntry *entry, struct directory_sec
         return true;
     }
     if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_WITNESS_KEY) {
+        (void)snprintf(ret->digits, sizeof(ret->digits), "%u",
+                       (unsigned)witness_key_number(entry->witness_key));
         ret->what = "witness key";
-        ret->id = WITNESS_KEY_ID;
+        ret->id = ret->digits;
         ret->sealed = &entry->witness_key->secret;
         return true;
     }

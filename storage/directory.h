@@ -12,8 +12,8 @@
 #include "storage/txn.h"
 #include "storage/view.h"
 
-/* The directory has at most one entry of the kind DIRECTORY_WITNESS_KEY. */
-#define WITNESS_KEY_ID "1"
+/* The directory has at most one entry of the kind DIRECTORY_INCIDENT. */
+#define INCIDENT_ID "1"
 
 enum directory_kind {
 #define X(symbol, field, type, word, has_account, level) DIRECTORY_##symbol,
@@ -41,6 +41,17 @@ MUSTCHECK bool directory_entry_is_whole(const Redoubt__DirectoryEntry *entry);
 /* What a name is the name of; DIRECTORY_KINDS: of nothing. Pure. */
 enum directory_kind directory_kind_of(const char *name);
 
+/* Returns true for the kinds that the server creates for itself. No person loses such an entry, and
+ * an old one must never return. */
+static inline bool directory_kind_is_internal(unsigned kind) {
+    return kind == DIRECTORY_SESSION_KEY || kind == DIRECTORY_WITNESS_KEY ||
+           kind == DIRECTORY_INCIDENT;
+}
+
+static inline uint32_t witness_key_number(const Redoubt__WitnessKey *key) {
+    return key->has_number ? key->number : 1;
+}
+
 /* The region level from which on there are such entries: a release that knows only lower ones can
  * neither read nor copy them. Pure. */
 unsigned directory_kind_level(enum directory_kind kind);
@@ -64,6 +75,9 @@ struct directory_secret {
 };
 /* False: it keeps nothing so. Borrows. Pure. */
 MUSTCHECK bool directory_secret(const Redoubt__DirectoryEntry *entry, struct directory_secret *ret);
+/* The names of all entries that keep such a secret begin with one of these prefixes. */
+enum { DIRECTORY_SECRET_KINDS = 4 };
+extern const char *const directory_secret_prefixes[DIRECTORY_SECRET_KINDS];
 
 /* The head. *ret NULL: nothing was ever written. */
 MUSTCHECK enum errc view_directory(const struct view *view, Redoubt__Directory **ret);

@@ -80,7 +80,7 @@ enum errc directory_secret_renew(struct keyring *keyring, unsigned level,
     bool is_current = false;
     enum errc code = OK;
 
-    if (!directory_secret(entry, &secret)) {
+    if (!directory_secret(entry, &secret) || secret.sealed->len == 0) {
         return OK;
     }
     is_current = is_under_root_in_force(keyring, secret.sealed);

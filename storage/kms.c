@@ -28,6 +28,21 @@ bool kms_next_rotation(const Redoubt__Key *key, int64_t *ret_ms) {
     return true;
 }
 
+int64_t kms_material_ms(const Redoubt__Key *key) {
+    const Redoubt__KeyVersion *version = key->n_versions > 0 ? vault_sealing_version(key) : NULL;
+
+    if (version != NULL && version->has_started_ms) {
+        return version->started_ms;
+    }
+    return key->n_rotations > 0 ? key->rotations[key->n_rotations - 1]->rotated_ms
+                                : key->created_ms;
+}
+
+bool kms_is_exposed(const Redoubt__Key *key, int64_t before_ms, int64_t now_ms) {
+    return kms_material_ms(key) < before_ms && before_ms <= now_ms &&
+           key->n_versions < LIMIT_KEY_VERSIONS;
+}
+
 static bool note_rotation(Redoubt__Key *key, uint32_t number, int64_t now_ms, bool on_demand) {
     Redoubt__KeyRotation **rotations =
         reallocarray(key->rotations, key->n_rotations + 1, sizeof(*rotations));

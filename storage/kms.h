@@ -29,6 +29,11 @@ static inline bool kms_is_scheduled(const Redoubt__Key *key) {
 
 /* When the key is due to be rotated by itself; false: never. The service's own are each year. */
 MUSTCHECK bool kms_next_rotation(const Redoubt__Key *key, int64_t *ret_ms);
+/* Returns when the material that encrypts now was created. */
+int64_t kms_material_ms(const Redoubt__Key *key);
+/* Returns true if the key must be rotated now, in whatever state it is, because a thief may have
+ * all material from before `before_ms` (storage/incident.h). */
+bool kms_is_exposed(const Redoubt__Key *key, int64_t before_ms, int64_t now_ms);
 /* Gives the record, which the caller owns, a new version. A rotation that was due sets the date of
  * the next one. The new version of a group's key encrypts only after kms_complete_rotation. Returns
  * ERR_KMS_LIMIT_EXCEEDED if the key has no room for another version. */

@@ -174,8 +174,10 @@ static bool can_complete(const struct kms_site *site, const Redoubt__Key *key) {
 }
 
 static bool is_due(const struct kms_site *site, const Redoubt__Key *key) {
-    return kms_is_primary(key, site->region) && key->state == REDOUBT__KEY_STATE__KEY_ENABLED &&
-           !site->is_early && key->has_next_rotation_ms && key->next_rotation_ms <= site->now_ms &&
+    return kms_is_primary(key, site->region) && !site->is_early &&
+           (kms_is_exposed(key, site->exposed_ms, site->now_ms) ||
+            (key->state == REDOUBT__KEY_STATE__KEY_ENABLED && key->has_next_rotation_ms &&
+             key->next_rotation_ms <= site->now_ms)) &&
            key->n_versions < LIMIT_KEY_VERSIONS && kms_pending_version(key) == NULL;
 }
 
@@ -361,7 +363,7 @@ void kms_regions_note_change(const struct kms_site *site, Redoubt__Key *key, con
 
 enum errc kms_regions_begin_rotation(const struct kms_site *site, Redoubt__Key *key,
                                      const char *by) {
-    if (by == NULL) {
+    if (by == NULL && key->has_next_rotation_ms) {
         key->next_rotation_ms = site->now_ms + key->rotation_days * DAY_MS;
     }
     kms_regions_note_change(site, key, by);

@@ -29,7 +29,8 @@ struct kms_site {
     const struct world *world;
     struct arena *arena;
     int64_t now_ms;
-    bool is_early; /* the region's clock does not confirm `now_ms`, so no rotation is due */
+    bool is_early;      /* the region's clock does not confirm `now_ms`, so no rotation is due */
+    int64_t exposed_ms; /* see kms_is_exposed */
     struct err *err;
 };
 

@@ -25,6 +25,8 @@ static const ProtobufCMessageDescriptor *record_descriptor(enum record_kind kind
         return &redoubt__key__descriptor;
     case RECORD_KEY_COPIES:
         return &redoubt__key_copies__descriptor;
+    case RECORD_KNOWN_NODES:
+        return &redoubt__known_nodes__descriptor;
     case RECORD_REGION:
         return &redoubt__region__descriptor;
     case RECORD_PEER:

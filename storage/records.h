@@ -61,6 +61,7 @@ enum record_kind {
     RECORD_ACCESS_KEY_USE = 70,
     RECORD_ACCESS_KEY_USE_HEAD = 71,
     RECORD_KEY_COPIES = 72,
+    RECORD_KNOWN_NODES = 73,
 };
 
 /* Head and message, appended to `out` (look at out->failed). The message's type must be the

@@ -5,8 +5,10 @@
  * certificate. A certificate for the API may also get the names in [api] tls_names and
  * public_url. */
 #include "api/admin/admin.h"
+#include "api/rekey_order.h"
 #include "api/shared_settings.h"
 #include "api/status/overview.h"
+#include "base/folder.h"
 #include "base/log.h"
 #include "base/node_id.h"
 #include "crypto/tls/tls_hosts.h"
@@ -127,16 +129,31 @@ static enum errc check_hosts(struct task *task, struct tls_facts *former) {
     return code;
 }
 
-static enum errc renew(struct task *task) {
+/* While the authority is replaced, a former one still vouches for the names of an API. The caller's
+ * own certificate is pinned then. */
+static enum errc verify_former(struct task *task, struct tls_facts *ret) {
+    const struct rekey_progress progress = rekey_board_read(task->service->rekey);
     const struct in *in = task->in;
+    char path[PATH_MAX];
+
+    if (rekey_is_open(&progress) &&
+        folder_path(path, task->service->data, REKEY_CLIENTS_FILE, NULL, NULL) == OK &&
+        tls_renewal_verify(path, in->certificate, in->request, in->proof, ret, NULL) == OK &&
+        ret->name.region[0] == '\0') {
+        return OK;
+    }
+    return tls_renewal_verify(task->service->peer_ca, in->certificate, in->request, in->proof, ret,
+                              task->err);
+}
+
+static enum errc renew(struct task *task) {
     struct renewal *renewal = task_work_new(task, sizeof(*renewal), renewal_fini);
 
     if (renewal == NULL) {
         return ERR_NO_MEMORY;
     }
     const struct tls_name *name = &renewal->former.name;
-    enum errc code = tls_renewal_verify(task->service->peer_ca, in->certificate, in->request,
-                                        in->proof, &renewal->former, task->err);
+    enum errc code = verify_former(task, &renewal->former);
 
     if (code != OK) {
         return code;

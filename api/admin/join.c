@@ -1,5 +1,6 @@
 /* Creates join tokens, and lets nodes join the region or come back without their data. */
 #include "api/admin/admin.h"
+#include "api/rekey_order.h"
 #include "api/status/node_report.h"
 #include "base/crashpoint.h"
 #include "base/node_id.h"
@@ -8,6 +9,7 @@
 #include "crypto/digest.h"
 #include "crypto/tls/tls.h"
 #include "model/json_text.h"
+#include "storage/incident.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -90,6 +92,29 @@ static enum errc find_token(struct task *task, const Redoubt__JoinToken **ret) {
     return OK;
 }
 
+/* A new node would miss the exchange of the authority. */
+static enum errc check_no_exchange(struct task *task) {
+    const struct rekey_progress progress = rekey_board_read(task->service->rekey);
+
+    return rekey_is_open(&progress)
+               ? err_set(task->err, ERR_INVALID_REQUEST,
+                         "No node can join while the authority is being replaced. Finish that "
+                         "first, as `redoubt status` says.")
+               : OK;
+}
+
+/* With a stolen access key and root key, a thief could join and copy all new keys. */
+static enum errc check_no_theft(struct task *task) {
+    struct incident incident = {.is_open = false};
+    const enum errc code = task->signer != NULL ? view_incident(task->view, &incident) : OK;
+
+    return incident.is_open && incident.safe_ms == 0
+               ? err_set(task->err, ERR_ACCESS_DENIED,
+                         "A thief may have the caller's access key. Until `redoubt rekey secrets` "
+                         "has run, create join tokens on a node.")
+               : code;
+}
+
 static enum errc create_token(struct task *task) {
     const struct in *in = task->in;
     const int64_t seconds = in->lifetime.present ? in->lifetime.value : TOKEN_SECONDS;
@@ -99,6 +124,12 @@ static enum errc create_token(struct task *task) {
 
     if (token == NULL || fingerprint == NULL) {
         return ERR_NO_MEMORY;
+    }
+    enum errc code = check_no_exchange(task);
+
+    code = code == OK ? check_no_theft(task) : code;
+    if (code != OK) {
+        return code;
     }
     if (tls_fingerprint(task->service->peer_ca, fingerprint, task->err) != OK) {
         return task->err->code = ERR_IO;
@@ -238,6 +269,7 @@ static enum errc join_node(struct task *task) {
     }
     task->record.is_quiet = task->record.is_skipped = false;
     code = check_address(task);
+    code = code == OK ? check_no_exchange(task) : code;
     code = code == OK ? check_joiner(task, token) : code;
     return code == OK ? use_token(task, admit_node) : code;
 }

@@ -10,6 +10,9 @@
 #include "api/task.h"
 
 struct node_survey {
+    bool asks_all_peers; /* the question also goes to witnesses, and to regions with own identities
+                          */
+    const char *except; /* lists the regions and the ids of nodes that are not asked; may be NULL */
     struct peer_call *calls[2 * LIMIT_PEERS];
     size_t n;
 };
@@ -23,6 +26,13 @@ MUSTCHECK enum errc node_survey_ask(struct task *task, struct node_survey *surve
 MUSTCHECK enum errc node_survey_join(struct task *task, const struct node_survey *survey,
                                      const char *member, const char *own, const char **ret,
                                      const char **ret_missing);
+
+/* The peers and witnesses that run Redoubt, in the order of their names. */
+struct peer_names {
+    char all[LIMIT_PEERS][LIMIT_REGION_NAME + 1];
+    size_t n;
+};
+void peer_names_read(const struct service *service, struct peer_names *ret);
 
 /* Returns a copy of this node's public endpoint in the arena, or NULL if memory runs out. */
 const struct public_endpoint *admin_public_endpoint(struct task *task);

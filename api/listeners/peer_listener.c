@@ -11,6 +11,7 @@
 #include "api/peer/introductions.h"
 #include "api/peer/key_changes.h"
 #include "api/peer/key_use_endpoint.h"
+#include "api/peer/known_node_lists.h"
 #include "api/peer/ping_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
@@ -20,6 +21,7 @@
 #include "api/peer/touch_endpoint.h"
 #include "api/peer_status.h"
 #include "api/pipeline/request_state.h"
+#include "api/rekey_order.h"
 #include "api/response.h"
 #include "api/serving/currency_check.h"
 #include "api/serving/recovery.h"
@@ -151,6 +153,12 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/certificates/renew", PEER_NODES | PEER_REGIONS | PEER_WITNESS,
      .op = &op_admin_renew_certificate},
     {"POST", "/v1/certificates/revive", PEER_ANYBODY, .op = &op_admin_revive_certificate},
+    {"POST", OWN_CERTIFICATE_PATH, PEER_NODES, .handle = own_certificate_handle},
+    {"POST", KNOWN_NODES_PATH, PEER_REGIONS | WITNESS_BOTH_WAYS, .op = &op_admin_list_known_nodes},
+    {"POST", "/v1/rekey/exchange", PEER_TRUSTED | PEER_TO_WITNESS,
+     .op = &op_admin_exchange_authority},
+    {"POST", AUTHORITY_KEY_PATH, PEER_NODES | PEER_TRUSTED, .op = &op_admin_fetch_authority_key},
+    {"POST", "/v1/rekey/keys", PEER_TRUSTED, .op = &op_admin_replace_keys},
     {"POST", "/v1/audit/events", PEER_TRUSTED, .op = &op_admin_lookup_events},
     {"POST", "/v1/console/redeem", PEER_TRUSTED, .op = &op_admin_redeem_console_link},
     {"POST", "/v1/endpoints", PEER_TRUSTED, .op = &op_admin_list_endpoints},
@@ -209,9 +217,17 @@ static const struct peer_path *find_path(const struct http_request *request) {
     return NULL;
 }
 
+static bool is_removed_node(const struct exchange *exchange, const struct service *service) {
+    const uint64_t node = exchange_peer_node(exchange);
+
+    return node != 0 &&
+           peer_regions_have_removed(service->regions, exchange_peer_region(exchange), node);
+}
+
 /* Returns the caller's PEER_* bits. The certificate names a region and a node, which are looked up
- * in the current list of peers and the Raft configuration. A removed region or node is therefore
- * refused despite a valid certificate. A removed node may at most ask to join again. */
+ * in the current list of peers, in their lists of nodes, and in the Raft configuration. A removed
+ * region or node is therefore refused despite a valid certificate, also on an open connection. A
+ * removed node may at most ask its own region to join again. */
 static unsigned who_is_named(const struct exchange *exchange, const struct service *service) {
     const char *region = exchange_peer_region(exchange);
 
@@ -224,6 +240,9 @@ static unsigned who_is_named(const struct exchange *exchange, const struct servi
                        exchange_peer_generation(exchange) == service->generation
                    ? PEER_NEW | PEER_ANYBODY
                    : PEER_ANYBODY;
+    }
+    if (is_removed_node(exchange, service)) {
+        return PEER_ANYBODY;
     }
     if (exchange_peer_is_witness(exchange)) {
         return peer_regions_have_witness(service->regions, region) ? PEER_WITNESS | PEER_ANYBODY
@@ -324,7 +343,11 @@ void peer_handle(struct exchange *exchange, void *arg) {
         if (row != NULL && row->handle == probe_handle) {
             note_stranger(exchange, service);
         }
-        response_send_text(exchange, 403, "the certificate of a peer is needed");
+        response_send_text(exchange, 403,
+                           is_removed_node(exchange, service)
+                               ? "the calling node was removed from its region. If it is a member "
+                                 "again, run `redoubt region add` in the refusing region"
+                               : "the certificate of a peer is needed");
     } else if (row == NULL) {
         response_send_text(exchange, 404, "no such path");
     } else {

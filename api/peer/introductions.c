@@ -1,6 +1,5 @@
 #include "api/peer/introductions.h"
 
-#include "api/peer/ping_endpoint.h"
 #include "base/log.h"
 #include "replication/watermarks.h"
 
@@ -29,7 +28,7 @@ static const struct json_struct introduction_json = JSON_STRUCT(introduction_mem
 struct comparison {
     const char *peer;
     bool is_with_witness;
-    struct roster roster;
+    const struct roster *roster;
     struct peer_call *calls[LIMIT_PEERS + 1];
     size_t n_calls;
 };
@@ -61,7 +60,7 @@ static void compare_peer(void *arg, const struct peer_region *region) {
     if (!peer_region_can_be_called(region) || peer_region_is_cloud(region) ||
         strcmp(region->name, comparison->peer) == 0 ||
         (comparison->is_with_witness && !peer_region_is_trusted(region)) ||
-        !lacks(&comparison->roster, region->name, region->generation, region->is_invited)) {
+        !lacks(comparison->roster, region->name, region->generation, region->is_invited)) {
         return;
     }
     struct introduction introduction = {.generation = region->generation};
@@ -89,22 +88,20 @@ static void introduce_self(struct comparison *comparison, const struct service *
 }
 
 bool introductions_make(struct job *job, const struct service *service,
-                        const struct buf *response) {
+                        const struct roster *roster) {
     struct comparison comparison = {.peer = job_peer(job),
+                                    .roster = roster,
                                     .is_with_witness =
                                         peer_regions_have_witness(service->regions, job_peer(job))};
     bool is_accepted = true;
-    struct err ignored;
 
-    if ((!comparison.is_with_witness && !peer_regions_trust(service->regions, comparison.peer)) ||
-        json_struct_read(&roster_json, response->data, response->len, &comparison.roster,
-                         &ignored) != OK) {
+    if (!comparison.is_with_witness && !peer_regions_trust(service->regions, comparison.peer)) {
         return true;
     }
-    if (lacks(&comparison.roster, service->region, service->generation, false)) {
+    if (lacks(roster, service->region, service->generation, false)) {
         introduce_self(&comparison, service);
     }
-    if (comparison.roster.is_complete && service->identity_home != NULL) {
+    if (roster->is_complete && service->identity_home != NULL) {
         peer_regions_each(service->regions, compare_peer, &comparison);
     }
     const bool has_called =

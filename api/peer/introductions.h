@@ -4,12 +4,13 @@
 #ifndef API_PEER_INTRODUCTIONS_H
 #define API_PEER_INTRODUCTIONS_H
 
-#include "api/request.h"
+#include "api/peer/ping_endpoint.h"
 
 #define INTRODUCE_PATH "/v1/regions/introduce"
 
-/* Runs in a job for one peer. `response` is that peer's answer to a probe (ping_endpoint.h).
+/* Runs in a job for one peer. `roster` is that peer's answer to a probe.
  * Returns false if the peer has refused an introduction, which it would do again. */
-bool introductions_make(struct job *job, const struct service *service, const struct buf *response);
+bool introductions_make(struct job *job, const struct service *service,
+                        const struct roster *roster);
 
 #endif

@@ -1,5 +1,6 @@
 #include "api/peer/ping_endpoint.h"
 
+#include "api/peer/known_node_lists.h"
 #include "api/response.h"
 
 #include <string.h>
@@ -17,6 +18,7 @@ static const struct json_struct entry_json = JSON_STRUCT(entry_members);
 static const struct json_member roster_members[] = {
     {"complete", MEMBER_FLAG, AT(is_complete)},
     {"peers", MEMBER_LIST, AT(entries), COUNT(n), .of = &entry_json},
+    {"nodes", MEMBER_ID, AT(nodes_digest)},
 };
 const struct json_struct roster_json = JSON_STRUCT(roster_members);
 #undef SELF
@@ -51,6 +53,7 @@ static void send_roster(struct exchange *exchange, const struct service *service
         listing.roster.is_complete = peer_regions_trust(service->regions, listing.caller);
         peer_regions_each(service->regions, list_peer, &listing);
     }
+    listing.roster.nodes_digest = known_nodes_digest(service, service->region);
     buf_init(&body, LIMIT_HTTP_BODY);
     json_struct_write(&body, &roster_json, &listing.roster);
     if (body.failed) {

@@ -22,6 +22,7 @@ struct roster {
     bool is_complete; /* a caller that is not trusted gets only its own entry */
     struct roster_entry entries[2 * LIMIT_PEERS];
     size_t n;
+    uint64_t nodes_digest; /* see known_node_lists.h */
 };
 
 extern const struct json_struct roster_json;

@@ -10,8 +10,10 @@
 #include "crypto/pki/pki_issue.h"
 #include "crypto/tls/tls_authorities.h"
 #include "model/levels.h"
+#include "net/peer_regions.h"
 #include "net/public_urls.h"
 #include "storage/directory_seal.h"
+#include "storage/incident.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -83,7 +85,23 @@ static enum errc issue(struct op_context *context, const Redoubt__DirectoryEntry
     return op_done(context);
 }
 
+/* While a thief has the machine's authority key, the certificate may be forged. */
+static bool may_record_certificate(const struct op_context *context,
+                                   const Redoubt__Machine *machine) {
+    char region[LIMIT_REGION_NAME + 1];
+    struct incident incident;
+    unsigned level = 0;
+
+    return view_level(context->view, &level) == OK && level >= LEVEL_OF_REKEYING &&
+           !peer_regions_find_below(context->regions, LEVEL_OF_REKEYING, region, &level) &&
+           view_incident(context->view, &incident) == OK &&
+           !incident_exposes_machine(&incident, machine);
+}
+
 static void note_contact(struct op_context *context, Redoubt__Machine *machine, int64_t issued_ms) {
+    if (may_record_certificate(context, machine)) {
+        machine->certificate = op_lend(context->certificate->sha256);
+    }
     machine->has_renewed_ms = true;
     machine->renewed_ms = issued_ms;
     machine->address = op_lend(context->origin != NULL ? context->origin->client : "");
@@ -217,14 +235,19 @@ static enum errc report(struct op_context *context, const void *in, struct op_co
     }
     const int64_t issued_ms = context->certificate->not_before_ms + MACHINE_BACKDATE_MS;
     const int64_t tenth_ms = entry->machine->lifetime_seconds * 100LL;
+    const int64_t renewed_ms = entry->machine->renewed_ms;
+    const int64_t next_ms = renewed_ms + (tenth_ms < REPORT_PAUSE_MS ? tenth_ms : REPORT_PAUSE_MS);
+    const bool is_misdated = renewed_ms > context->now_ms + LIMIT_FUTURE_MS;
 
-    if (entry->machine->renewed_ms <= context->now_ms + LIMIT_FUTURE_MS &&
-        issued_ms < entry->machine->renewed_ms +
-                        (tenth_ms < REPORT_PAUSE_MS ? tenth_ms : REPORT_PAUSE_MS)) {
+    /* A renewal that follows the recorded one closely can be reported when the pause is over. The
+     * certificate's times are whole seconds. */
+    if (!is_misdated &&
+        (context->now_ms < next_ms || issued_ms + 1000 <= renewed_ms ||
+         texts_are_equal(entry->machine->certificate, context->certificate->sha256))) {
         return err_set(context->err, ERR_VALIDATION,
                        "A renewal at about this time, or a later one, has been recorded already.");
     }
-    note_contact(context, entry->machine, issued_ms);
+    note_contact(context, entry->machine, is_misdated || issued_ms > next_ms ? issued_ms : next_ms);
     iam_put(change, entry);
     return iam_propose(context, change, NULL, ret);
 }

@@ -1,6 +1,7 @@
 #include "api/rolesanywhere/machine_trust.h"
 
 #include "api/access/certificate_caller.h"
+#include "base/text.h"
 #include "crypto/pki/pki_issue.h"
 #include "crypto/pki/pki_trust.h"
 #include "model/partition.h"
@@ -40,7 +41,8 @@ static enum errc machine_trust(struct op_context *context, struct iam_change *ch
     if (code != OK) {
         return err_default(context->err, code);
     }
-    if (*ret == NULL || !pki_is_issued_by(certificate, &authority)) {
+    if (*ret == NULL || (!texts_are_equal((*ret)->machine->certificate, certificate->sha256) &&
+                         !pki_is_issued_by(certificate, &authority))) {
         (void)err_set(context->err, ERR_ACCESS_DENIED,
                       PKI_UNTRUSTED ". The machine was revoked, or the certificate is not its own. "
                                     "If it has just enrolled, try again in a few seconds. "

@@ -2,7 +2,8 @@
  *
  * Each machine has its own authority key in its directory entry. Deleting the entry therefore
  * revokes all of the machine's certificates, and one machine's certificate never passes for another
- * machine's. Results are in the request's arena. Worker threads. */
+ * machine's. The last certificate that the machine has reported stays valid when `redoubt rekey`
+ * replaces that key. Results are in the request's arena. Worker threads. */
 #ifndef API_ROLESANYWHERE_MACHINE_TRUST_H
 #define API_ROLESANYWHERE_MACHINE_TRUST_H
 

@@ -82,6 +82,7 @@ struct round {
     struct lockout_checker lockouts;
     struct key_drift_checker drift;
     struct name_place last;
+    struct exposure_cursor exposed;
     size_t n_in_turn;
     enum errc code;
 };
@@ -448,6 +449,17 @@ static enum errc count_machines(void *arg, struct view *view, bool *ret_has_more
     return code;
 }
 
+static enum errc count_exposed(void *arg, struct view *view, bool *ret_has_more) {
+    struct round *round = arg;
+
+    view_spare_cache(view);
+    const enum errc code =
+        exposure_count(round->census->service, view, &round->exposed, &round->result.exposure);
+
+    *ret_has_more = round->exposed.kind < EXPOSED_KINDS;
+    return code;
+}
+
 /* --- the results --- */
 
 static void publish(struct census *census, const struct census_result *result) {
@@ -462,6 +474,7 @@ static void publish(struct census *census, const struct census_result *result) {
     metric_set(METRIC_SECRETS_UNREPLICATED, (int64_t)result->unreplicated);
     metric_set(METRIC_SECRETS_AT_RISK, (int64_t)result->secrets_at_risk);
     metric_set(METRIC_KEYS_AT_RISK, (int64_t)result->keys_at_risk);
+    metric_set(METRIC_EXPOSED, (int64_t)exposure_total(&result->exposure));
     metric_unset(METRIC_DUPLICATE_PRIMARIES);
     for (size_t i = 0; result->has_promoted && i < result->n_peers; i++) {
         metric_set_at(METRIC_DUPLICATE_PRIMARIES,
@@ -471,11 +484,19 @@ static void publish(struct census *census, const struct census_result *result) {
 }
 
 static void forget(struct census *census) {
-    static const enum metric gauges[] = {
-        METRIC_PROMOTED_ELSEWHERE,  METRIC_ROTATIONS_FAILING, METRIC_COPIES_FAILED,
-        METRIC_DUPLICATE_PRIMARIES, METRIC_SHIP_PAUSED,       METRIC_SHIP_UNCONFIRMED,
-        METRIC_SHIP_WITHOUT_PEER,   METRIC_SECRETS_LOCKED,    METRIC_SECRETS_UNREPLICATED,
-        METRIC_SECRETS_AT_RISK,     METRIC_KEYS_AT_RISK,      METRIC_KEYS_LOCKED};
+    static const enum metric gauges[] = {METRIC_PROMOTED_ELSEWHERE,
+                                         METRIC_ROTATIONS_FAILING,
+                                         METRIC_COPIES_FAILED,
+                                         METRIC_DUPLICATE_PRIMARIES,
+                                         METRIC_SHIP_PAUSED,
+                                         METRIC_SHIP_UNCONFIRMED,
+                                         METRIC_SHIP_WITHOUT_PEER,
+                                         METRIC_SECRETS_LOCKED,
+                                         METRIC_SECRETS_UNREPLICATED,
+                                         METRIC_SECRETS_AT_RISK,
+                                         METRIC_KEYS_AT_RISK,
+                                         METRIC_KEYS_LOCKED,
+                                         METRIC_EXPOSED};
 
     lock(census);
     census->result.counted_ms = 0;
@@ -610,6 +631,7 @@ static enum errc run_round(struct round *round) {
     code = code == OK ? scan_all(round, walk_keys) : code;
     code = code == OK ? job_scan(round->job, 0, find_affected, round) : code;
     code = code == OK ? job_scan(round->job, 0, count_machines, round) : code;
+    code = code == OK ? job_scan(round->job, 0, count_exposed, round) : code;
     code = code == OK ? group_conflicts_count(service->engine, &round->result.conflicts) : code;
     round->cost.scan_ms = now_ms(census) - began_ms;
     round->cost.total_ms = round->cost.scan_ms;

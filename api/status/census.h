@@ -10,6 +10,7 @@
 #define API_STATUS_CENSUS_H
 
 #include "api/request.h"
+#include "api/status/exposure.h"
 #include "api/status/failover_callers.h"
 #include "api/status/group_read.h"
 #include "base/limits.h"
@@ -35,6 +36,7 @@ struct census_result {
     int64_t counted_ms;
     uint64_t promoted_elsewhere; /* primaries whose replica another region has promoted */
     uint64_t lagging_machines;   /* see machine_is_lagging */
+    struct exposure_report exposure;
     uint64_t rotations_failing;
     uint64_t copies_failed; /* failed copies of secrets to other accounts */
     uint64_t unreplicated;  /* writable secrets that no other region has a copy of */

@@ -1,8 +1,10 @@
 #include "api/status/link_probes.h"
 
 #include "api/peer/introductions.h"
+#include "api/peer/known_node_lists.h"
 #include "api/peer/ping_endpoint.h"
 #include "api/status/overview_checks.h"
+#include "api/task.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,9 +63,13 @@ static void probe(struct job *job, const struct service *service, struct peer_pr
     }
     probes->is_running = false;
     peer_regions_note_probes(regions, job_peer(job), probes);
-    if (job_may_continue(job) && peer_call_has_succeeded(call) &&
-        job_now_ms(job) >= *quiet_until_ms && !introductions_make(job, service, &call->response)) {
-        *quiet_until_ms = job_now_ms(job) + REFUSED_MS;
+    struct roster roster;
+
+    if (job_may_continue(job) && task_call_read(call, &roster_json, &roster)) {
+        if (job_now_ms(job) >= *quiet_until_ms && !introductions_make(job, service, &roster)) {
+            *quiet_until_ms = job_now_ms(job) + REFUSED_MS;
+        }
+        known_nodes_copy(job, service, roster.nodes_digest);
     }
     peer_call_free(call);
 }

@@ -75,6 +75,8 @@ static const struct json_member node_checks_members[] = {
     {"copy_address", MEMBER_TEXT, AT(copy_address)},
     {"generation", MEMBER_POSITIVE, AT(generation)},
     {"ca_key", MEMBER_FLAG, AT(has_ca_key)},
+    {"rekey", MEMBER_STRUCT, AT(rekey), .of = &rekey_progress_json},
+    {"credentials_exposed", MEMBER_FLAG, AT(has_exposed_credentials)},
     {"endpoint", MEMBER_STRUCT, AT(endpoint), HAS(endpoint.is_there), .of = &endpoint_json},
 };
 static const struct json_struct node_checks_json = JSON_STRUCT(node_checks_members);
@@ -151,6 +153,7 @@ static const struct json_member checks_members[] = {
     {"affecting_group", MEMBER_TEXT, AT(affected.group)},
     {"affecting_whole_account", MEMBER_FLAG, AT(affected.has_whole_account)},
     {"machines_outdated", MEMBER_POSITIVE, AT(lagging_machines)},
+    {"exposed", MEMBER_STRUCT, AT(exposure), .of = &exposure_report_json},
     {"locked_names", MEMBER_TEXT, AT(locked_names)},
     {"overdue_known", MEMBER_BOOL, AT(is_overdue_known)},
     {"compares", MEMBER_BOOL, AT(compares)},

@@ -5,8 +5,10 @@
 
 #include "api/protocol/cure.h"
 #include "api/public_endpoint.h"
+#include "api/rekey_order.h"
 #include "api/serving/verdict.h"
 #include "api/shared_settings.h"
+#include "api/status/exposure.h"
 #include "api/status/failover_callers.h"
 #include "api/status/group_summary.h"
 #include "api/status/history.h"
@@ -64,6 +66,8 @@ struct overview_node_checks {
     uint64_t generation;
     bool has_ca_key;
     struct public_report endpoint;
+    struct rekey_progress rekey;
+    bool has_exposed_credentials;
 };
 
 /* The disk, certificate and version fields are valid only if `answers` is set. */
@@ -115,6 +119,7 @@ struct overview_checks {
     char unguarded_group[LIMIT_GROUP_NAME + 1];
     struct failover_callers affected;
     uint64_t lagging_machines; /* they lack a new URL or authority */
+    struct exposure_report exposure;
     struct region_risks risks;
     uint64_t keys_locked, keys_partly_locked;
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */

@@ -82,6 +82,8 @@ void overview_node_checks_read(const struct service *service, const struct node_
     duplicate_read_last(ret->copy_address);
     ret->generation = service->generation;
     ret->has_ca_key = service->peer_ca_key != NULL;
+    ret->rekey = rekey_board_read(service->rekey);
+    ret->has_exposed_credentials = exposure_of_credentials(service);
     ret->disk_reserve = status->disk_reserve;
     const uint64_t inodes = service->data != NULL ? disk_free_inodes(service->data) : UINT64_MAX;
 
@@ -248,6 +250,7 @@ static void add_census(const struct census_result *result, struct overview_check
     }
     checks->promoted_elsewhere = result->promoted_elsewhere;
     checks->lagging_machines = result->lagging_machines;
+    checks->exposure = result->exposure;
     checks->rotations_failing = result->rotations_failing;
     checks->copies_failed = result->copies_failed;
     checks->unreplicated = result->unreplicated;

@@ -509,8 +509,12 @@ static void judge_authority(struct judge *judge) {
             REPORT(judge, PROBLEM_AUTHORITY_ENDING,
                    "The certificate authority ends in %s, and so do all its certificates.",
                    count_text(many, (uint64_t)left_s / DAY_S, "day", "days"));
-            ADVISE(judge, INSTALL_CERTIFICATE,
-                   "Replace the authority as the manual's page \"Nodes\" describes.");
+            if (judge->region->nodes[i].checks.rekey.obstacle[0] == '\0') {
+                RUN(judge, HERE, "To replace it", "rekey authority");
+            } else {
+                ADVISE(judge, INSTALL_CERTIFICATE,
+                       "Replace the authority with the tool that manages the certificates.");
+            }
             return;
         }
     }
@@ -728,6 +732,7 @@ enum errc overview_judge(struct overview *overview) {
         judge_leftovers(&judge);
     }
     judge_endpoint(&judge);
+    judge_theft(&judge);
     store_draft(&judge);
     judge_summarize(overview);
     return judge.lacks_memory ? ERR_NO_MEMORY : OK;

@@ -141,6 +141,8 @@ void judge_settings(struct judge *judge, const struct settings_report *own);
 void judge_node_endpoint(struct judge *judge, const struct overview_node *node);
 /* Evaluates the public endpoint as a whole. Call it once, after all regions. */
 void judge_endpoint(struct judge *judge);
+/* Lists what remains to be done after the theft of a node. Call it once, after all regions. */
+void judge_theft(struct judge *judge);
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);
 /* Fills in `summary`, after all problems have been found. */

@@ -282,7 +282,7 @@ static void on_message(void *arg, uint64_t from, struct core_bytes message) {
     struct node *node = arg;
     enum errc code;
 
-    if (node_is_outdated(node)) {
+    if (node_is_outdated(node) || node_members_ignore(node, from)) {
         return;
     }
     code = core_receive(node->core, node_now(node), from, message);

@@ -16,6 +16,7 @@
 #include "state/fsm.h"
 #include "storage/checkpoint/checkpoint.h"
 #include "storage/engine/log_store.h"
+#include "storage/known_nodes.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -202,6 +203,8 @@ struct node {
     struct node_health health;
     struct node_peer peers[2 * LIMIT_PEERS];
     size_t n_peers;
+    struct removed_nodes removed; /* the former members of this region */
+    uint64_t leader_seen_ms;      /* when this node last knew a leader, or started */
     uint64_t peers_looked_ms;
     bool has_to_dial;
     uint64_t places_told_ms;
@@ -324,6 +327,8 @@ void node_members_place(struct node *node, uint64_t id, const char *address);
 void node_members_tick(struct node *node);
 /* What the state says about other regions counts from now on (net/peer_regions.h). */
 void node_read_peers(struct node *node);
+/* Returns true if the messages of this node must be dropped, because the region has removed it. */
+bool node_members_ignore(const struct node *node, uint64_t id);
 /* NULL when it is no member. */
 struct node_peer *node_peer_find(struct node *node, uint64_t id);
 bool node_member_find(const struct node *node, uint64_t id, struct core_member *ret);

@@ -13,7 +13,8 @@
 enum {
     STABLE_MS = 3000,       /* a learner keeps up for so long before it votes */
     KEEPS_UP_ENTRIES = 256, /* behind the leader's last entry */
-    LOOK_MS = 2000,         /* between two looks at the streams, and at who has moved */
+    LEADERLESS_MS = 60 * 1000,
+    LOOK_MS = 2000, /* between two looks at the streams, and at who has moved */
 };
 
 bool node_member_find(const struct node *node, uint64_t id, struct core_member *ret) {
@@ -88,10 +89,21 @@ void node_read_peers(struct node *node) {
     if (view != NULL) {
         code = peer_regions_read(peer_client_regions(node->options.peers), view);
     }
+    code = code == OK ? view_removed_nodes(view, node->region, &node->removed) : code;
     view_free(view);
     if (code != OK) {
         node_die("peers", code); /* a region that was removed must not go on as a peer here */
     }
+}
+
+/* Raft follows any node that claims a later term. A removed node may have joined again while this
+ * one was down, and may lead now, so a node that finds no other leader listens to it in the end. */
+bool node_members_ignore(const struct node *node, uint64_t id) {
+    struct core_member member;
+
+    return removed_nodes_have(&node->removed, id) && !node_member_find(node, id, &member) &&
+           core_leader_id(node->core) != id &&
+           (node->leader_seen_ms == 0 || node_now(node) - node->leader_seen_ms < LEADERLESS_MS);
 }
 
 static struct node_peer *add_peer(struct node *node, uint64_t id, bool is_stranger) {
@@ -414,6 +426,9 @@ static void lead_elsewhere(struct node *node) {
 void node_members_tick(struct node *node) {
     if (node->transport == NULL) {
         return;
+    }
+    if (node->leader_seen_ms == 0 || core_leader_id(node->core) != 0) {
+        node->leader_seen_ms = node_now(node);
     }
     look_at_peers(node);
     tell_places(node);

@@ -86,6 +86,9 @@ void node_standing_hello(struct node *node, const struct transport_hello *hello)
     if (!hello->is_refused) {
         core_hear_past(node->core, hello->node, hello->past);
     }
+    if (node_members_ignore(node, hello->node)) {
+        return;
+    }
     if (hello->twin[0] != '\0') {
         look_at_twin(node, hello);
     } else if (!node_is_outdated(node)) {
@@ -202,7 +205,7 @@ static void forget_former_runs(struct node_peer *peer) {
 void node_standing_report(struct node *node, uint64_t from, const struct frame_report *report) {
     struct node_peer *peer = node_peer_find(node, from);
 
-    if (peer == NULL) {
+    if (peer == NULL || node_members_ignore(node, from)) {
         return;
     }
     peer->flags = report->flags;

@@ -14,9 +14,6 @@ enum {
         60 * 60 * 1000, /* between passes; a later one finishes what an earlier one could not */
 };
 
-/* The names of the entries that have secrets begin with these prefixes. */
-static const char *const with_secrets[] = {"access-key/", "session-key/", "machine/"};
-
 /* A command in the making: what its message points to lies in it. */
 struct own_batch {
     struct keyring *keyring;
@@ -83,11 +80,11 @@ size_t root_own_seal(struct root_duties *duties) {
     struct own_batch *batch = calloc(1, sizeof(*batch));
     size_t n, sum = 0;
 
-    for (size_t i = 0; batch != NULL && i < ARRAY_LEN(with_secrets); i++) {
+    for (size_t i = 0; batch != NULL && i < DIRECTORY_SECRET_KINDS; i++) {
         batch->keyring = duties->options->keyring;
         batch->after.text[0] = '\0';
         do {
-            n = seal_batch(duties, with_secrets[i], batch);
+            n = seal_batch(duties, directory_secret_prefixes[i], batch);
             sum += n;
         } while (n == LIMIT_ROOT_BATCH && !atomic_load(duties->stopping) &&
                  node_is_leader(duties->options->node));
@@ -142,8 +139,9 @@ void root_own_count(const struct root_key_manager_options *options, const struct
                     struct root_key_status *ret) {
     struct own_count count = {.keyring = options->keyring, .status = ret};
 
-    for (size_t i = 0; i < ARRAY_LEN(with_secrets); i++) {
-        if (view_each_directory_entry(view, with_secrets[i], "", count_entry, &count) != OK) {
+    for (size_t i = 0; i < DIRECTORY_SECRET_KINDS; i++) {
+        if (view_each_directory_entry(view, directory_secret_prefixes[i], "", count_entry,
+                                      &count) != OK) {
             LOG_ERROR("root.count", F_STR("error", "the identity directory cannot be read"));
         }
     }

@@ -1,6 +1,7 @@
 #include "crypto/sigv4/credentials.h"
 
 #include "base/buf.h"
+#include "base/bytes.h"
 #include "base/limits.h"
 #include "base/text_file.h"
 #include "crypto/digest.h"
@@ -405,6 +406,17 @@ void credentials_fingerprint(const struct credentials *credentials, const struct
 
     CHECK(entry != NULL && identity == &entry->identity);
     digest_hkdf(entry->secret.data, entry->secret.len, "access key fingerprint", out);
+}
+
+bool credentials_mark(const struct credentials *credentials, size_t index, uint64_t *ret) {
+    uint8_t fingerprint[DIGEST_SIZE];
+
+    if (index >= credentials->n) {
+        return false;
+    }
+    credentials_fingerprint(credentials, &credentials->entries[index]->identity, fingerprint);
+    *ret = get_be64(fingerprint);
+    return true;
 }
 
 void credentials_signing_key(struct credentials *credentials, const struct identity *identity,

@@ -63,6 +63,9 @@ MUSTCHECK enum errc credentials_check_session(const struct credentials *credenti
  * `identity` came from credentials_find. */
 void credentials_fingerprint(const struct credentials *credentials, const struct identity *identity,
                              uint8_t out[32]);
+/* Sets *ret to the start of the fingerprint of the key at `index`. Returns false past the last key.
+ */
+MUSTCHECK bool credentials_mark(const struct credentials *credentials, size_t index, uint64_t *ret);
 /* The signing key of `claim`'s scope, cached. `identity` came from credentials_find. */
 void credentials_signing_key(struct credentials *credentials, const struct identity *identity,
                              const struct sigv4_claim *claim, uint8_t out[32]);

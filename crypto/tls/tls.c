@@ -108,9 +108,13 @@ static enum errc load_authority(SSL_CTX *ctx, const char *ca_path, struct err *e
     enum errc errc = tls_pem_read_certs(ca_path, "no authority in", &certs, err);
 
     for (int i = 0; errc == OK && i < sk_X509_num(certs); i++) {
+        X509_STORE *store = SSL_CTX_get_cert_store(ctx);
         X509 *cert = sk_X509_value(certs, i);
-        if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), cert) != 1 ||
-            SSL_CTX_add_client_CA(ctx, cert) != 1) {
+
+        /* With this flag, which libcurl always sets, OpenSSL accepts a listed leaf certificate. */
+        if (X509_STORE_add_cert(store, cert) != 1 ||
+            (i > 0 && tls_is_pin(cert) ? X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN)
+                                       : SSL_CTX_add_client_CA(ctx, cert)) != 1) {
             errc = tls_pem_failed(err, "no authority in", ca_path);
         }
     }

@@ -34,8 +34,7 @@ static bool is_system(const char *word, size_t len) {
     return len == strlen(AUTHORITY_SYSTEM) && strncmp(word, AUTHORITY_SYSTEM, len) == 0;
 }
 
-/* Returns an owned certificate, or NULL. */
-static X509 *decode(const char *word, size_t len) {
+X509 *tls_word_decode(const char *word, size_t len) {
     uint8_t der[DER_MAX];
     const uint8_t *at = der;
     const int n = len <= WORD_MAX ? EVP_DecodeBlock(der, (const uint8_t *)word, (int)len) : -1;
@@ -98,7 +97,7 @@ static void write_name(const X509_NAME *name, char *out, size_t size) {
 /* --- lists --- */
 
 bool tls_authority_describe(const char *word, size_t len, struct tls_authority *ret) {
-    AUTO(free_cert) X509 *cert = decode(word, len);
+    AUTO(free_cert) X509 *cert = tls_word_decode(word, len);
     struct tm end;
 
     *ret = (struct tls_authority){
@@ -200,7 +199,7 @@ enum errc tls_authorities_write(const char *list, struct buf *out, struct err *e
     size_t len;
 
     while (tls_hosts_next(&list, &word, &len)) {
-        AUTO(free_cert) X509 *cert = decode(word, len);
+        AUTO(free_cert) X509 *cert = tls_word_decode(word, len);
 
         has_system = has_system || is_system(word, len);
         if (!is_system(word, len) && !write_pem(cert, out)) {
@@ -250,7 +249,7 @@ enum errc tls_chain_read(const char *path, char out[TLS_CHAIN_TEXT], struct err 
 
 /* Verifies the chain against one word of a list. Returns one of OpenSSL's X509_V_ codes. */
 static int verify_by(STACK_OF(X509) * chain, const char *word, size_t len) {
-    AUTO(free_cert) X509 *authority = decode(word, len);
+    AUTO(free_cert) X509 *authority = tls_word_decode(word, len);
     X509_STORE *store = X509_STORE_new();
     X509_STORE_CTX *context = X509_STORE_CTX_new();
     int verdict = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;

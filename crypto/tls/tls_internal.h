@@ -34,6 +34,15 @@ void tls_hosts_of(const X509 *cert, void (*visit)(void *arg, const char *host), 
 /* Returns true if the certificate is valid for the host. `cert` may be NULL. `flags` are those of
  * X509_check_host. */
 bool tls_covers_host(X509 *cert, const char *host, unsigned flags);
+/* Returns the owned certificate of a word (tls_proof.h), or NULL. */
+X509 *tls_word_decode(const char *word, size_t len);
+/* `cert` may be NULL. */
+bool tls_is_proof(const X509 *cert, const char *label, const char *text, const char *proof);
+/* Returns true for a node's certificate. In a file of authorities, such a *pin* vouches only for
+ * itself. */
+bool tls_is_pin(X509 *cert);
+/* Returns the position of the authority or pin in the file that vouches for `cert`, or -1. */
+int tls_find_voucher(const char *ca_path, X509 *cert);
 /* Creates a key, and writes a signing request for it as PEM. Returns the owned key, or NULL. */
 EVP_PKEY *tls_request_make(BIO *out);
 

@@ -11,7 +11,8 @@
 enum { TLS_RENEWAL_TEXT = 6 * 1024 }; /* the longest PEM text, with TLS_HOSTS_MAX of names */
 
 struct tls_facts {
-    bool is_own; /* the authority has signed the certificate, and Redoubt has created it */
+    bool is_own;      /* the authority has signed the certificate, and Redoubt has created it */
+    bool is_of_first; /* the first of the authorities has signed it */
     int64_t ends_s;
     struct tls_name name;          /* its region is "" unless this is a certificate between nodes */
     char hosts[TLS_HOSTS_MAX + 1]; /* separated by commas */

@@ -1,5 +1,6 @@
 #include "crypto/tls/tls_verify.h"
 
+#include "crypto/tls/tls_internal.h"
 #include "crypto/tls/tls_pem.h"
 
 #include <openssl/err.h>
@@ -13,6 +14,10 @@ static int verdict_of(STACK_OF(X509) * authorities, STACK_OF(X509) * chain) {
     if (context != NULL &&
         X509_STORE_CTX_init(context, NULL, sk_X509_value(chain, 0), chain) == 1) {
         X509_STORE_CTX_set0_trusted_stack(context, authorities);
+        if (sk_X509_num(authorities) > 1 &&
+            tls_is_pin(sk_X509_value(authorities, sk_X509_num(authorities) - 1))) {
+            X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN);
+        }
         if (X509_verify_cert(context) == 1) {
             verdict = X509_V_OK;
         } else if (X509_STORE_CTX_get_error(context) != X509_V_OK) {

@@ -103,6 +103,9 @@ static enum errc attempt_post(void *arg, const struct endpoint_attempt *attempt,
     buf_init(&answer.body, BODY_MAX);
     code = code == OK ? http_call(&call, &answer, err) : code;
     code = code == OK ? read_response(&answer, posting->response, err) : code;
+    if (route->ret_status != NULL) {
+        *route->ret_status = answer.status;
+    }
     buf_fini(&answer.body);
     return code;
 }

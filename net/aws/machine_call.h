@@ -18,6 +18,7 @@ struct machine_route {
     /* If this is not 0, only the current endpoint is tried, once and for this long. */
     unsigned once_ms;
     const atomic_bool *is_cancelled;
+    long *ret_status; /* gets the HTTP status of the last response; may be NULL */
 };
 
 /* Returns a route that fails over, and signs with the machine's key. */

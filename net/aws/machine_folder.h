@@ -20,6 +20,7 @@
 #define MACHINE_SETTINGS_FILE   "machine.json"
 #define MACHINE_CA_FILE         "ca.crt"
 #define MACHINE_IDENTITY_FILE   "identity.pem"
+#define MACHINE_UNREPORTED_FILE "unreported"
 
 enum { MACHINE_FILE_MAX = 128 * 1024 };
 

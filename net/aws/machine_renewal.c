@@ -6,13 +6,14 @@
 #include "base/world.h"
 #include "crypto/key_file.h"
 #include "crypto/pki/pki_issue.h"
+#include "crypto/pki/pki_trust.h"
 #include "net/aws/machine_endpoints.h"
 
+#include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define UNREPORTED_FILE "unreported"
 
 enum {
     WAIT_MIN_MS = 1000,
@@ -26,19 +27,34 @@ static bool is_due(const struct enrolment *enrolment) {
     return world_wall_ms(world_system()) >= enrolment_due_ms(enrolment);
 }
 
-/* The report only serves the list of machines, and it fails while the home of the identities is
- * lost. A file then reminds repeat_report of it. The caller has the lock. A refusal is
- * final, and usually means that the renewal has been recorded already. */
-static void report(const struct enrolment *enrolment, size_t n_attempts,
+static bool is_young(const struct enrolment *enrolment) {
+    return world_wall_ms(world_system()) <
+           enrolment_certificate(enrolment)->not_before_ms + MACHINE_BACKDATE_MS + WAIT_MAX_MS;
+}
+
+static bool find_files(const struct enrolment *enrolment, char identity[PATH_MAX],
+                       char unreported[PATH_MAX]) {
+    return folder_path(identity, enrolment->folder, MACHINE_IDENTITY_FILE, NULL, NULL) == OK &&
+           folder_path(unreported, enrolment->folder, MACHINE_UNREPORTED_FILE, NULL, NULL) == OK;
+}
+
+/* The report puts the certificate on record, so that it outlasts `redoubt rekey`. It fails while
+ * the home of the identities is lost, and right after another renewal. A file then reminds
+ * repeat_report of it, and keeps the identity that is on record. Returns false if that identity has
+ * been put back, because `rekey` has made the new one worthless. The caller has the lock. */
+static bool report(struct enrolment *enrolment, size_t n_attempts,
                    const atomic_bool *is_cancelled) {
     AUTO(json_text_release) json_t *response = NULL;
     struct machine_route route = machine_route_of(enrolment, is_cancelled);
     struct endpoints *endpoints = enrolment->endpoints;
     enum errc code = ERR_UNAVAILABLE;
-    char path[PATH_MAX];
+    char path[PATH_MAX], identity[PATH_MAX];
     struct err why = {.message = ""};
+    struct stat file;
+    long status = 0;
 
     route.once_ms = BRIEF_MS;
+    route.ret_status = &status;
     for (size_t i = 0; code == ERR_UNAVAILABLE && i < n_attempts; i++) {
         endpoints->current = (endpoints->current + (i > 0 ? 1 : 0)) % endpoints->n;
         code = machine_post(&route, "/machines/report",
@@ -47,14 +63,20 @@ static void report(const struct enrolment *enrolment, size_t n_attempts,
     if (code != OK) {
         LOG_DEBUG("machine.renewal_not_reported", F_STR("error", why.message));
     }
-    if (folder_path(path, enrolment->folder, UNREPORTED_FILE, NULL, NULL) != OK) {
-        return;
+    if (!find_files(enrolment, identity, path)) {
+        return true;
     }
-    if (code == ERR_UNAVAILABLE) {
-        (void)!key_file_replace(path, KEY_FILE_PUBLIC, "", 0, NULL);
-    } else {
+    if (status == 403 && strstr(why.message, PKI_UNTRUSTED) != NULL && stat(path, &file) == 0 &&
+        file.st_size > 0 && rename(path, identity) == 0) {
+        (void)!enrolment_read_key(enrolment, NULL);
+        return false;
+    }
+    if (code != ERR_UNAVAILABLE && !(status == 400 && is_young(enrolment))) {
         (void)unlink(path);
+    } else if (utimensat(AT_FDCWD, path, NULL, 0) != 0) {
+        (void)!key_file_replace(path, KEY_FILE_PUBLIC, "", 0, NULL);
     }
+    return true;
 }
 
 static void repeat_report(struct enrolment *enrolment, int64_t pause_ms,
@@ -63,14 +85,14 @@ static void repeat_report(struct enrolment *enrolment, int64_t pause_ms,
     struct stat file;
     int lock = -1;
 
-    if (folder_path(path, enrolment->folder, UNREPORTED_FILE, NULL, NULL) != OK ||
+    if (folder_path(path, enrolment->folder, MACHINE_UNREPORTED_FILE, NULL, NULL) != OK ||
         stat(path, &file) != 0 ||
         llabs(world_wall_ms(world_system()) - file.st_mtim.tv_sec * 1000LL) < pause_ms ||
         machine_folder_lock(enrolment->folder, false, &lock, NULL) != OK) {
         return;
     }
     if (enrolment_read_key(enrolment, NULL) == OK) {
-        report(enrolment, enrolment->endpoints->n, is_cancelled);
+        (void)report(enrolment, enrolment->endpoints->n, is_cancelled);
     }
     (void)close(lock);
 }
@@ -93,6 +115,7 @@ enum errc machine_catch_up(struct enrolment *enrolment, int64_t pause_ms,
 static enum errc exchange_key(struct enrolment *enrolment, unsigned once_ms,
                               const atomic_bool *is_cancelled, struct err *err) {
     AUTO(secret_fini) struct secret key = {NULL, 0};
+    char identity[PATH_MAX], unreported[PATH_MAX];
     AUTO(json_text_release) json_t *response = NULL;
     struct machine_route route = machine_route_of(enrolment, is_cancelled);
     enum errc code = pki_private_key_new(&key, err);
@@ -105,6 +128,9 @@ static enum errc exchange_key(struct enrolment *enrolment, unsigned once_ms,
     }
     const char *certificate = json_string_value(json_object_get(response, "certificate"));
 
+    if (code == OK && find_files(enrolment, identity, unreported)) {
+        (void)!link(identity, unreported);
+    }
     if (code == OK) {
         code = machine_identity_write(enrolment->folder, certificate != NULL ? certificate : "",
                                       &key, err);
@@ -113,7 +139,11 @@ static enum errc exchange_key(struct enrolment *enrolment, unsigned once_ms,
     if (code != OK) {
         return code;
     }
-    report(enrolment, 1, is_cancelled);
+    if (!report(enrolment, 1, is_cancelled)) {
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "the new certificate was refused, so the machine keeps its former one. Try again");
+    }
     route.key = enrolment->key;
     code = machine_endpoints_update(enrolment, &route, true, &why);
     if (code != OK && code != ERR_BUSY) {
@@ -144,6 +174,7 @@ static enum errc renew(struct enrolment *enrolment, const struct renewal *how, s
 }
 
 enum errc machine_renew(struct enrolment *enrolment, struct err *err) {
+    repeat_report(enrolment, 0, NULL);
     return renew(enrolment, &(struct renewal){.is_forced = true}, err);
 }
 

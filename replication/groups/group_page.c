@@ -294,8 +294,10 @@ static enum errc append_sealed_identities(struct writer *writer, Redoubt__WireIt
  * changes since its newest mark, or else the beginning of a whole copy. */
 static enum errc append_identities(struct writer *writer, Redoubt__WireItem *item) {
     const struct group_message *message = writer->message;
-    const struct directory_eyes eyes = {
-        .region = message->region, .view = message->view, .keyring = message->keyring};
+    const struct directory_eyes eyes = {.region = message->region,
+                                        .view = message->view,
+                                        .keyring = message->keyring,
+                                        .is_for_witness = writer->seal != NULL};
     const Redoubt__IdentityMark *mark =
         identity_mark_at(message->log->identities, message->to->marked);
     Redoubt__DirectoryPlace marked = REDOUBT__DIRECTORY_PLACE__INIT;

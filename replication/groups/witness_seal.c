@@ -4,6 +4,7 @@
 #include "state/commands/state.h"
 #include "storage/directory_seal.h"
 
+#include <stdio.h>
 #include <string.h>
 
 _Static_assert((LIMIT_NAME + SIV_OVERHEAD + 2) / 3 * 4 <= LIMIT_GROUP_ITEM_NAME,
@@ -13,18 +14,35 @@ static const ProtobufCBinaryData nothing = {.len = 0};
 
 /* --- Keys --- */
 
-static enum errc read_key(const struct view *view, Redoubt__DirectoryEntry **ret) {
+static enum errc read_key(const struct view *view, uint32_t number, Redoubt__DirectoryEntry **ret) {
     struct directory_name name;
+    char digits[16];
 
-    CHECK(directory_name(&name, DIRECTORY_WITNESS_KEY, "", WITNESS_KEY_ID));
+    (void)snprintf(digits, sizeof(digits), "%u", (unsigned)number);
+    CHECK(directory_name(&name, DIRECTORY_WITNESS_KEY, "", digits));
     return view_directory_entry(view, name.text, ret);
 }
 
-enum errc witness_key_exists(const struct view *view, bool *ret) {
-    AUTO(directory_entry_release) Redoubt__DirectoryEntry *entry = NULL;
-    const enum errc code = read_key(view, &entry);
+enum errc witness_keys_read(const struct view *view, struct witness_keys *ret) {
+    *ret = (struct witness_keys){.newest = 0};
+    for (;;) {
+        AUTO(directory_entry_release) Redoubt__DirectoryEntry *entry = NULL;
+        const enum errc code = read_key(view, ret->newest + 1, &entry);
 
-    *ret = entry != NULL;
+        if (entry == NULL) {
+            return code;
+        }
+        ret->newest++;
+        ret->id = entry->witness_key->secret.len > 0 ? entry->witness_key->id : 0;
+        ret->is_pending = entry->witness_key->is_pending;
+    }
+}
+
+enum errc witness_key_exists(const struct view *view, bool *ret) {
+    struct witness_keys keys;
+    const enum errc code = witness_keys_read(view, &keys);
+
+    *ret = keys.newest > 0;
     return code;
 }
 
@@ -36,23 +54,39 @@ static void derive(const struct secret *key, uint64_t id, uint8_t block, uint8_t
     digest_hmac(key->data, key->len, input, sizeof(input), out);
 }
 
-void witness_seal_init(struct witness_seal *seal, const struct view *view, struct keyring *keyring,
-                       uint64_t id) {
+/* Returns false after the last key, or after an error. */
+static bool add_key(struct witness_seal *seal, const struct view *view, struct keyring *keyring,
+                    uint64_t id) {
     AUTO(directory_entry_release) Redoubt__DirectoryEntry *entry = NULL;
-    struct secret key = {.data = NULL};
+    AUTO(secret_fini) struct secret key = {.data = NULL};
+    const size_t at = seal->n_keys;
 
-    *seal = (struct witness_seal){.code = read_key(view, &entry)};
-    arena_init(&seal->arena, 2 * (size_t)LIMIT_PEER_DECODE);
-    if (seal->code == OK) {
-        seal->code =
-            entry != NULL ? directory_secret_open(keyring, entry, &key) : ERR_RESOURCE_NOT_FOUND;
+    seal->code = read_key(view, (uint32_t)at + 1, &entry);
+    if (entry == NULL || entry->witness_key->secret.len == 0) {
+        return false;
     }
-    if (seal->code == OK) {
-        derive(&key, id, 1, seal->cipher_key);
-        derive(&key, id, 2, seal->cipher_key + DIGEST_SIZE);
+    seal->code = directory_secret_open(keyring, entry, &key);
+    if (seal->code != OK) {
+        return false;
+    }
+    derive(&key, id, 1, seal->cipher_keys[at]);
+    derive(&key, id, 2, seal->cipher_keys[at] + DIGEST_SIZE);
+    if (at == 0) {
         derive(&key, id, 3, seal->mac_key);
     }
-    secret_fini(&key);
+    seal->current = entry->witness_key->is_pending ? seal->current : at;
+    return ++seal->n_keys < WITNESS_KEYS_MAX;
+}
+
+void witness_seal_init(struct witness_seal *seal, const struct view *view, struct keyring *keyring,
+                       uint64_t id) {
+    *seal = (struct witness_seal){.code = OK};
+    arena_init(&seal->arena, 2 * (size_t)LIMIT_PEER_DECODE);
+    while (add_key(seal, view, keyring, id)) {
+    }
+    if (seal->code == OK && seal->n_keys == 0) {
+        seal->code = ERR_RESOURCE_NOT_FOUND;
+    }
 }
 
 void witness_seal_fini(struct witness_seal *seal) {
@@ -126,8 +160,9 @@ static ProtobufCBinaryData encrypt_bytes(struct witness_seal *seal, struct bindi
                                          struct digest_piece plain) {
     const struct digest_piece bound = {binding.bytes, sizeof(binding.bytes)};
     uint8_t *out = witness_alloc(seal, plain.len + SIV_OVERHEAD);
+    const size_t at = binding.bytes[0] == SEAL_NAME ? 0 : seal->current;
 
-    return out != NULL && note(seal, siv_seal(seal->cipher_key, bound, plain, out))
+    return out != NULL && note(seal, siv_seal(seal->cipher_keys[at], bound, plain, out))
                ? (ProtobufCBinaryData){.len = plain.len + SIV_OVERHEAD, .data = out}
                : nothing;
 }
@@ -137,8 +172,13 @@ static ProtobufCBinaryData decrypt_bytes(struct witness_seal *seal, struct bindi
                                          struct digest_piece sealed) {
     const struct digest_piece bound = {binding.bytes, sizeof(binding.bytes)};
     uint8_t *out = witness_alloc(seal, sealed.len + 1);
+    size_t n = binding.bytes[0] == SEAL_NAME ? 1 : seal->n_keys;
+    enum errc code = ERR_CRYPTO;
 
-    return out != NULL && note(seal, siv_open(seal->cipher_key, bound, sealed, out))
+    while (out != NULL && code == ERR_CRYPTO && n > 0) {
+        code = siv_open(seal->cipher_keys[--n], bound, sealed, out);
+    }
+    return out != NULL && note(seal, code)
                ? (ProtobufCBinaryData){.len = sealed.len - SIV_OVERHEAD, .data = out}
                : nothing;
 }

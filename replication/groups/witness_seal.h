@@ -12,8 +12,13 @@
 #include "crypto/siv.h"
 #include "storage/groups/sealed_items.h"
 
+enum { WITNESS_KEYS_MAX = 64 };
+
+/* Hidden names and digests must stay the same, so they always use the first key. Messages are
+ * sealed with the newest key that is not pending, and are opened with any key. */
 struct witness_seal {
-    uint8_t cipher_key[SIV_KEY], mac_key[DIGEST_SIZE];
+    uint8_t cipher_keys[WITNESS_KEYS_MAX][SIV_KEY], mac_key[DIGEST_SIZE];
+    size_t n_keys, current;
     struct arena arena;
     /* The first error of any call with this seal. ERR_RESOURCE_NOT_FOUND means that this region
      * lacks the key, and ERR_CRYPTO that the witness has sent something that no full member has
@@ -34,6 +39,12 @@ enum seal_purpose {
     SEAL_DECLINED = 8,
 };
 
+struct witness_keys {
+    uint32_t newest; /* the highest number; 0 if there is no key */
+    uint64_t id;     /* identifies that key; 0 if this region lacks its secret */
+    bool is_pending;
+};
+MUSTCHECK enum errc witness_keys_read(const struct view *view, struct witness_keys *ret);
 /* Sets *ret to true if this region has the key from which all seals are derived. */
 MUSTCHECK enum errc witness_key_exists(const struct view *view, bool *ret);
 

@@ -224,7 +224,7 @@ const struct command node_commands[] = {
      .example = "5f3a9c0e7b1d2468",
      .operation = "RemoveNode",
      .success = "Node {id} is no longer a member. Stop its server, and never start it again with "
-                "its present data."},
+                "its present data. If it is in other hands: redoubt rekey stolen {id}"},
     {.words = "node transfer",
      .summary = "Transfer the leadership to another node",
      .args = ARGS(NODE("The new leader (default: the leader chooses)", IS_OPTIONAL), OPT_SERVER,

@@ -28,14 +28,17 @@ void server_place_url(const struct config *config, char *out, size_t size) {
 }
 
 const char *server_place_authority(const struct config *config) {
-    return config->api_cert[0] != '\0' && tls_verify(config->peer_ca, config->api_cert, NULL) == OK
-               ? config->peer_ca
+    return config->api_cert[0] != '\0' &&
+                   tls_verify(config->authority.of_api, config->api_cert, NULL) == OK
+               ? config->authority.of_api
                : NULL;
 }
 
 bool server_place_access(const struct config *config, struct server_access *ret) {
     const char *const addresses[] = {config->peer_address, config->api_listen, "localhost:"};
-    const bool is_own = server_place_authority(config) != NULL;
+    /* Other users cannot read an authority in the data folder. */
+    const bool is_own = server_place_authority(config) != NULL &&
+                        strcmp(config->peer_ca, config->authority.configured) == 0;
 
     ret->ca[0] = '\0';
     if (config->api_url[0] != '\0') {

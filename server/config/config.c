@@ -306,6 +306,8 @@ static void add_data_folder(struct config *config) {
     memcpy(config->configured[CERTIFICATE_PEER].key, config->peer_key, CONFIG_TEXT);
     memcpy(config->configured[CERTIFICATE_API].cert, config->api_cert, CONFIG_TEXT);
     memcpy(config->configured[CERTIFICATE_API].key, config->api_key, CONFIG_TEXT);
+    memcpy(config->authority.configured, config->peer_ca, CONFIG_TEXT);
+    memcpy(config->authority.configured_key, config->peer_ca_key, CONFIG_TEXT);
     renewed_files_select(config);
     stored_settings_load(config);
 }

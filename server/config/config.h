@@ -40,6 +40,11 @@ struct config {
     struct {
         char cert[CONFIG_TEXT], key[CONFIG_TEXT];
     } configured[CERTIFICATE_KINDS];
+    /* The paths of [peer] ca and ca_key in the file, and of the authorities that sign for the API.
+     * All three differ from the settings only after `redoubt rekey`. */
+    struct {
+        char configured[CONFIG_TEXT], configured_key[CONFIG_TEXT], of_api[CONFIG_TEXT];
+    } authority;
     struct throttle_rates rates;
     struct quotas quotas;
     struct peer peers[LIMIT_PEERS]; /* the [peers] section, without this node's region */

@@ -1,5 +1,6 @@
 #include "server/config/renewed_files.h"
 
+#include "api/rekey_order.h"
 #include "base/folder.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls_renewal.h"
@@ -18,28 +19,61 @@ static bool find_path(const struct config *config, enum certificate_kind kind, c
                     kind == CERTIFICATE_API ? "api" : "node", suffix) < CONFIG_TEXT;
 }
 
-static enum errc write_first_line(const struct config *config, enum certificate_kind kind,
-                                  char out[LINE], struct err *err) {
+enum errc renewed_files_begin(const char *configured, struct buf *out, struct err *err) {
     char fingerprint[FINGERPRINT] = "";
-    const enum errc code = tls_fingerprint(config->configured[kind].cert, fingerprint, err);
+    const enum errc code = tls_fingerprint(configured, fingerprint, err);
 
-    (void)snprintf(out, LINE, FIRST_LINE, fingerprint);
+    buf_printf(out, FIRST_LINE, fingerprint);
     return code;
 }
 
-static void select_files(struct config *config, enum certificate_kind kind, char *cert, char *key) {
+/* The configured file is unreadable for a moment while an operator replaces it. */
+static bool takes_place_of(const char *path, enum key_file_kind kind, const char *configured) {
     AUTO(secret_fini) struct secret content = {NULL, 0};
-    char path[CONFIG_TEXT], line[LINE];
-    bool is_renewed = config->configured[kind].cert[0] != '\0' &&
-                      find_path(config, kind, "", path) &&
-                      key_file_read_bytes(path, KEY_FILE_PRIVATE, FILE_MAX, &content, NULL) == OK;
+    AUTO(buf_fini) struct buf line;
 
-    /* The configured file is unreadable for a moment while an operator replaces it. */
-    if (is_renewed && write_first_line(config, kind, line, NULL) == OK) {
-        is_renewed = content.len > strlen(line) && memcmp(content.data, line, strlen(line)) == 0;
-    }
+    buf_init(&line, LINE);
+    return configured[0] != '\0' &&
+           key_file_read_bytes(path, kind, REKEY_MESSAGE_TEXT, &content, NULL) == OK &&
+           (renewed_files_begin(configured, &line, NULL) != OK ||
+            (content.len > line.len && memcmp(content.data, line.data, line.len) == 0));
+}
+
+static void select_files(struct config *config, enum certificate_kind kind, char *cert, char *key) {
+    char path[CONFIG_TEXT];
+    const bool is_renewed = find_path(config, kind, "", path) &&
+                            takes_place_of(path, KEY_FILE_PRIVATE, config->configured[kind].cert);
+
     (void)snprintf(cert, CONFIG_TEXT, "%s", is_renewed ? path : config->configured[kind].cert);
     (void)snprintf(key, CONFIG_TEXT, "%s", is_renewed ? path : config->configured[kind].key);
+}
+
+static bool find_file(const struct config *config, const char *name, char out[CONFIG_TEXT]) {
+    return snprintf(out, CONFIG_TEXT, "%s/%s", config->data, name) < CONFIG_TEXT &&
+           access(out, F_OK) == 0;
+}
+
+static bool begin_alike(const char *a, const char *b) {
+    char first[FINGERPRINT], second[FINGERPRINT];
+
+    return tls_fingerprint(a, first, NULL) == OK && tls_fingerprint(b, second, NULL) == OK &&
+           strcmp(first, second) == 0;
+}
+
+/* An operator who copies the new authority into the configured file does not override it. */
+static void select_authority(struct config *config) {
+    const char *configured = config->authority.configured;
+    char peers[CONFIG_TEXT], clients[CONFIG_TEXT], key[CONFIG_TEXT];
+    const bool is_replaced =
+        find_file(config, REKEY_PEERS_FILE, peers) &&
+        find_file(config, REKEY_CLIENTS_FILE, clients) &&
+        (takes_place_of(peers, KEY_FILE_PUBLIC, configured) || begin_alike(peers, configured));
+    const bool has_key = is_replaced && find_file(config, REKEY_KEY_FILE, key);
+
+    (void)snprintf(config->peer_ca, CONFIG_TEXT, "%s", is_replaced ? peers : configured);
+    (void)snprintf(config->authority.of_api, CONFIG_TEXT, "%s", is_replaced ? clients : configured);
+    (void)snprintf(config->peer_ca_key, CONFIG_TEXT, "%s",
+                   has_key ? key : config->authority.configured_key);
 }
 
 /* The API may use the certificate that the node shows to other nodes. */
@@ -49,6 +83,7 @@ void renewed_files_select(struct config *config) {
                            strcmp(config->configured[CERTIFICATE_API].key,
                                   config->configured[CERTIFICATE_PEER].key) == 0;
 
+    select_authority(config);
     select_files(config, CERTIFICATE_PEER, config->peer_cert, config->peer_key);
     select_files(config, is_shared ? CERTIFICATE_PEER : CERTIFICATE_API, config->api_cert,
                  config->api_key);
@@ -56,7 +91,7 @@ void renewed_files_select(struct config *config) {
 
 struct tls_files config_files_in_use(const struct config *config, enum certificate_kind kind) {
     return kind == CERTIFICATE_API
-               ? (struct tls_files){config->peer_ca, config->api_cert, config->api_key}
+               ? (struct tls_files){config->authority.of_api, config->api_cert, config->api_key}
                : (struct tls_files){config->peer_ca, config->peer_cert, config->peer_key};
 }
 
@@ -70,12 +105,13 @@ static enum errc check_usable(const struct config *config, const char *path, str
 
 enum errc renewed_files_store(const struct config *config, enum certificate_kind kind,
                               const char *certificate, const char *key, struct err *err) {
-    char path[CONFIG_TEXT], draft[CONFIG_TEXT], line[LINE];
+    char path[CONFIG_TEXT], draft[CONFIG_TEXT];
     AUTO(buf_fini) struct buf text;
-    enum errc code = write_first_line(config, kind, line, err);
 
     buf_init(&text, FILE_MAX);
-    buf_printf(&text, "%s%s", line, certificate);
+    enum errc code = renewed_files_begin(config->configured[kind].cert, &text, err);
+
+    buf_append_str(&text, certificate);
     buf_append_str(&text, key);
     if (text.failed || !find_path(config, kind, "", path) ||
         !find_path(config, kind, ".draft", draft)) {

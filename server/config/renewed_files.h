@@ -2,7 +2,8 @@
  *
  * The service cannot write to its configuration folder, so a renewed certificate and its key share
  * one file in the data folder. The file's first line has the fingerprint of the configured
- * certificate. If an operator replaces that certificate, the renewed one is no longer used. */
+ * certificate. If an operator replaces that certificate, the renewed one is no longer used. The
+ * authority from `redoubt rekey` takes the place of [peer] ca in the same way. */
 #ifndef SERVER_CONFIG_RENEWED_FILES_H
 #define SERVER_CONFIG_RENEWED_FILES_H
 
@@ -13,7 +14,10 @@
  * otherwise at the configured files. */
 void renewed_files_select(struct config *config);
 
-/* Returns the files in use, with [peer] ca as their authority. Borrows the configuration. */
+/* Appends the first line of a file that takes the place of the certificate at `configured`. */
+MUSTCHECK enum errc renewed_files_begin(const char *configured, struct buf *out, struct err *err);
+
+/* Returns the files in use, with their authorities. Borrows the configuration. */
 struct tls_files config_files_in_use(const struct config *config, enum certificate_kind kind);
 
 /* Stores a renewed certificate and its key, both in PEM, after checking that they can be used. */

@@ -150,13 +150,21 @@ static bool is_of(const Redoubt__DirectoryEntry *entry, const char *authority) {
                   authority) == 0;
 }
 
+/* One entry with this authority is enough, because the other may precede its replacement. */
+static bool has_authority(const struct shared_settings *stored, const char *path) {
+    char authority[65] = "";
+
+    return (tls_fingerprint(path, authority, NULL) == OK || path[0] == '\0') &&
+           (is_of(stored->of_all, authority) || is_of(stored->of_region, authority));
+}
+
 enum errc stored_settings_restore(const struct config *config, struct engine *engine,
                                   bool *ret_is_copy, struct err *err) {
     AUTO(shared_settings_fini) struct shared_settings stored = {.of_all = NULL};
     struct view *view = view_new(engine);
     enum errc code =
         view != NULL ? shared_settings_read(view, config->region, &stored) : ERR_NO_MEMORY;
-    char authority[65] = "", path[PATH_MAX];
+    char path[PATH_MAX];
 
     view_free(view);
     code =
@@ -164,10 +172,9 @@ enum errc stored_settings_restore(const struct config *config, struct engine *en
     if (code != OK) {
         return code;
     }
-    /* One entry with this authority is enough, because the other may precede its replacement. */
-    const bool is_own =
-        (tls_fingerprint(config->peer_ca, authority, NULL) == OK || config->peer_ca[0] == '\0') &&
-        (is_of(stored.of_all, authority) || is_of(stored.of_region, authority));
+    /* The backup may precede `redoubt rekey`, which leaves the configured authority in place. */
+    const bool is_own = has_authority(&stored, config->peer_ca) ||
+                        has_authority(&stored, config->authority.configured);
 
     *ret_is_copy = !is_own && (stored.of_all != NULL || stored.of_region != NULL);
     if (!*ret_is_copy) {

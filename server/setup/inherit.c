@@ -114,7 +114,7 @@ static bool is_own_file(const struct setup *setup, const struct config *config, 
                                  SETUP_ADMIN_ENV};
     const char *const paths[] = {config->root_key,
                                  config->passphrase,
-                                 config->peer_ca_key,
+                                 config->authority.configured_key,
                                  config->credentials,
                                  config->configured[CERTIFICATE_API].key,
                                  config->configured[CERTIFICATE_PEER].key};

@@ -1,6 +1,7 @@
 /* `redoubt invite`: builds the settings and files of each new machine (setup.h) and stores them on
  * this node. Prints the command line with which the machine fetches them. */
 #include "api/invitations.h"
+#include "api/rekey_order.h"
 #include "api/status/overview_judge.h"
 #include "base/ini_file.h"
 #include "base/print.h"
@@ -184,6 +185,14 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
 }
 
 static enum errc find_ca_key(struct invite *invite, struct err *err) {
+    AUTO(rekey_message_fini) struct rekey_message rekeying;
+
+    if (rekey_message_load(invite->config->data, &rekeying) && rekeying.stage != REKEY_DONE &&
+        strcmp(invite->config->peer_ca, invite->config->authority.configured) != 0) {
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "no node can join while the authority is being replaced. Finish that first, "
+                       "as `redoubt status` says");
+    }
     if (invite->ca_key == NULL && access(invite->config->peer_ca_key, F_OK) == 0) {
         invite->ca_key = invite->config->peer_ca_key;
     }

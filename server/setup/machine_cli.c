@@ -192,7 +192,11 @@ static enum errc install_identity(const char *folder, struct machine_invitation 
                                                        .follows_nodes = invitation->follows_nodes},
                                    err);
     }
+    char unreported[PATH_MAX];
+
+    code = code == OK ? folder_path(unreported, folder, MACHINE_UNREPORTED_FILE, NULL, err) : code;
     if (code == OK) {
+        (void)unlink(unreported); /* it may have the identity of an earlier enrolment */
         code = machine_identity_write(folder, member_text(response, "certificate"), &key, err);
     }
     if (code == OK || (code == ERR_ACCESS_DENIED && !is_resumed)) {

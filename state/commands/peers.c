@@ -9,6 +9,7 @@
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/groups/groups.h"
+#include "storage/known_nodes.h"
 
 #include <string.h>
 
@@ -85,6 +86,10 @@ void peer_set_apply(struct txn *txn, const struct apply_context *context,
         peer->removed = false;
         peer->has_was_cloud = false;
     }
+    /* The region may have been restored on a node that it had removed before. */
+    if (given->addresses != NULL && context->level >= LEVEL_OF_REKEYING) {
+        txn_put_known_nodes(txn, given->name, NULL);
+    }
     if (given->has_isolated && context->level >= LEVEL_OF_PEER_MARKS) {
         peer->has_isolated = given->isolated;
         peer->isolated = given->isolated;
@@ -158,5 +163,15 @@ void peer_remove_apply(struct txn *txn, const struct apply_context *context,
             link_forget_acked(link);
             link_put_dirty(txn, context, ref->account, secret, link);
         }
+    }
+}
+
+/* KNOWN_NODES_SET replaces the list of this region's nodes, or the copy of a peer's list. */
+void known_nodes_apply(struct txn *txn, const struct apply_context *context,
+                       const Redoubt__KnownNodes *list, Redoubt__Result *result) {
+    if (known_nodes_are_valid(list)) {
+        txn_put_known_nodes(txn, list->region, list);
+    } else {
+        refuse_malformed(result);
     }
 }

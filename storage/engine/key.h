@@ -10,6 +10,7 @@
  * reused. */
 enum key_space {
     KEY_SPACE_KEY_COPIES = 'K',  /* region */
+    KEY_SPACE_KNOWN_NODES = 'N', /* region */
     KEY_SPACE_SIGN_OUTS = 'S',   /* identity-id */
     KEY_SPACE_KEY_USE = 'U',     /* see storage/access_key_uses.c */
     KEY_SPACE_ALIAS = 'a',       /* account alias */

@@ -33,6 +33,7 @@ from test_kms import kms_client
 from test_metrics import get
 from test_root_key import key
 from test_runbooks_machines import RESERVE_MIB, Disks
+from theft import interrupt_rekey
 
 EAST, WEST = "us-east-1", "us-west-2"
 PATIENCE = 120
@@ -218,6 +219,17 @@ def certificates_cannot_be_renewed(watch):
         authority.write_bytes(good)
         edit(cluster.config(EAST), peer={"ca_key": key})
         cluster.processes[EAST].send_signal(signal.SIGHUP)
+        watch.expect()
+
+
+@story
+def the_keys_have_leaked(watch):
+    with Cluster([EAST]) as cluster:
+        watch.scrape(cluster.start())
+        interrupt_rekey(cluster)
+        watch.expect(f"RekeyUnfinished {EAST}", f"KeysExposed {EAST}")
+        groups.command(cluster, EAST, "rekey", "continue")
+        groups.command(cluster, EAST, "rekey", "accept")
         watch.expect()
 
 

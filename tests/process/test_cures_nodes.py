@@ -199,12 +199,14 @@ def test_no_node_can_renew():
         cure(cluster.start(), "renewal_failing", edit_settings=name_the_key)
 
 
-def test_the_authority_ends():
+@pytest.mark.parametrize("renews", [True, False])
+def test_the_authority_ends(renews):
     with Cluster([EAST]) as cluster:
+        edit(cluster.config(EAST), peer={"renew": str(renews).lower()})
         authority = cluster.data / "ca.crt"
         good = authority.read_bytes()
         authority.write_bytes(x509("-key", cluster.data / "ca.key", "-days", "300", text=good))
-        cure(cluster.start(), "authority_ending", install_certificate=lambda node: authority.write_bytes(good))
+        cure(cluster.start(), "authority_ending", **({} if renews else {"install_certificate": lambda node: authority.write_bytes(good)}))
 
 
 def test_a_certificate_lacks_the_shared_name():

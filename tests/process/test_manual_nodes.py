@@ -85,7 +85,7 @@ def test_nodes(machines):
     machines.wait_voters("node1", 2)
 
     # The page shows each step for node2. node1 has the new ca.crt in its place already.
-    both, drop = page["Replace the authority"].split("**3.")
+    both, drop = sections("reference/keys.md")["Replace the authority by hand"].split("**3.")
     former = {name: shown_to_clients(machines, name) for name in NODES[:2]}
     machines.follow(both)
     for name in former:

@@ -126,6 +126,8 @@ TIMES = {
     "NodeUnreached": (5, 0, {"public_url_unreached": steps(0, 1)}),
     "RenewalFailing": (60, 0, {"certificate_renewal_failing": steps(0, 1)}),
     "AuthorityEnding": (5, 0, {'certificate_expiry_timestamp_seconds{certificate="authority"}': steps(ago(-365 * DAY), ago(1 - 365 * DAY))}),
+    "RekeyUnfinished": (60, 0, {"rekey_unfinished": steps(0, 1)}),
+    "KeysExposed": (60, 1, {"exposed_items": steps(0, 1)}),
     "SettingRefused": (5, 0, {"settings_refused": steps(0, 1)}),
     "DataAtRisk": (60, 1, {"secrets_at_risk": steps(0, 1), "kms_keys_at_risk": always(0)}),
     "BackupTargetUnusable": (30, 0, {"backup_target_unusable": steps(0, 1)}),

@@ -433,6 +433,20 @@ def test_a_witness_is_added_and_removed_without_a_pause():
         assert writer.n_writes > 10
 
 
+def test_the_key_for_witnesses_outlives_the_root_key():
+    with deployment() as cluster:
+        file = cluster.data / EAST / "root.key"
+        subprocess.run([BINARY, "key", "next", "--file", file], check=True)
+        groups.command(cluster, EAST, "key", "rotate-root")
+        eventually(lambda: "everything is encrypted under the root key in force" in groups.run(cluster, EAST, "key", "status").stdout, every=0.5)
+        file.write_text(file.read_text().splitlines(True)[-1])
+        cluster.stop(EAST)
+        start(cluster, EAST)
+        wait_protected(cluster, EAST)
+        cluster.kill(WEST)
+        assert write(cluster, EAST)
+
+
 def test_a_witness_is_never_a_primary_or_a_replica():
     with deployment() as cluster:
         assert "witness" in refusal(cluster, EAST, "switchover", "--to", WITNESS)

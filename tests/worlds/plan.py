@@ -92,6 +92,8 @@ def choose(seed: int, rng: random.Random) -> Plan:
         plan = installed(plan, more)
     if plan.aim:
         return aimed(plan, needs, more)
+    if seed % 1_000_000 >= 91_000 and seed % 9 == 0 and plan.mode == "automatic":  # lower seeds are pinned in tests
+        return rekeyed(plan)
     # The undo names a time, so all clocks must agree. The choice takes no random number, so that other seeds keep their worlds.
     if seed % 11 in MISTAKEN_SEEDS and plan.mode == "automatic" and not {"clock", "wrong_start"} & set(plan.faults):
         plan = dataclasses.replace(plan, workloads=[*plan.workloads, "mistakes"])
@@ -106,6 +108,13 @@ def installed(plan: Plan, rng: random.Random) -> Plan:
                                signing_region=plan.signing_region if plan.signing_region in members else members[0],
                                workloads=[name for name in plan.workloads if name != "outside_replicas"],
                                past=some(PAST, rng) if rng.random() < 0.7 else [])
+
+
+def rekeyed(plan: Plan) -> Plan:
+    """Sessions and tokens end with their keys, and the nemesis knows only the first authority's files."""
+    ended = ("roles", "pages", "feed", "renewal", "authorities")
+    return dataclasses.replace(plan, workloads=[*(name for name in plan.workloads if name not in ended), "rekeying"],
+                               faults=[name for name in plan.faults if name in ("isolate", "cut", "kill", "power_cut", "pause", "disk", "strand")] or ["kill"])
 
 
 def aimed(plan: Plan, needs: dict, rng: random.Random) -> Plan:

@@ -16,6 +16,7 @@ import marks  # noqa: E402
 import mistakes  # noqa: E402
 import past  # noqa: E402
 import plan  # noqa: E402
+import rekeying  # noqa: E402
 import simulator  # noqa: E402
 import workloads  # noqa: E402
 from access import AccessTable  # noqa: E402
@@ -213,7 +214,7 @@ class World:
         self.reader_time = time.monotonic() + 1  # a member may lag
         if "snapshot" in self.plan.faults:
             self.nemesis.take_snapshot()
-        for name in self.plan.workloads:
+        for name in (name for name in self.plan.workloads if name != "rekeying"):
             self.spawn(mistakes.make_and_undo if name == "mistakes" else getattr(workloads, name), self)
         if self.plan.widens and self.plan.prefix:
             self.spawn(workloads.widening, self)
@@ -266,6 +267,8 @@ class World:
         self.set_up()
         if self.plan.aim:
             self.strike_aim()
+        if "rekeying" in self.plan.workloads:
+            rekeying.replace_keys(self)
         for _ in range(self.plan.n_steps):
             self.step()
         self.repair()

@@ -21,7 +21,7 @@ void item_commands_fini(struct item_commands *commands) {
 static bool entry_is_valid(const Redoubt__RestoreItem *item, unsigned kind) {
     struct directory_name name;
 
-    return kind < ITEM_KEY && kind != DIRECTORY_SESSION_KEY && kind != DIRECTORY_WITNESS_KEY &&
+    return kind < ITEM_KEY && !directory_kind_is_internal(kind) &&
            (item->entry != NULL
                 ? directory_entry_is_whole(item->entry) && directory_name_of(&name, item->entry) &&
                       strcmp(name.text, item->name) == 0

@@ -138,7 +138,6 @@ static bool emit(struct walk *walk, Redoubt__RestoreItem *item, const Redoubt__G
 
 #define NAME_ITEM(walk, ...) (void)snprintf((walk)->name, sizeof((walk)->name), __VA_ARGS__)
 
-/* The keys of sessions and of witnesses are no items, because an old one must never return. */
 static bool visit_entry(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
     const enum directory_kind kind = directory_kind_of(name);
     struct walk *walk = arg;
@@ -152,8 +151,7 @@ static bool visit_entry(void *arg, const char *name, const Redoubt__DirectoryEnt
     }
     item.entry = copy;
     NAME_ITEM(walk, "%s", name);
-    return emit(walk, kind != DIRECTORY_SESSION_KEY && kind != DIRECTORY_WITNESS_KEY ? &item : NULL,
-                NULL, true);
+    return emit(walk, !directory_kind_is_internal(kind) ? &item : NULL, NULL, true);
 }
 
 static bool visit_key(void *arg, const char *account, const Redoubt__Key *key) {

@@ -90,10 +90,8 @@ void identity_losses_end(struct identity_losses *losses, struct txn *txn) {
     texts_free(&losses->deleted, &losses->n_deleted);
 }
 
-/* The server creates the keys for sessions and witnesses itself, so no user has lost them. */
 static bool note_own_write(void *arg, uint64_t revision, const char *name) {
-    if (directory_kind_of(name) != DIRECTORY_SESSION_KEY &&
-        directory_kind_of(name) != DIRECTORY_WITNESS_KEY) {
+    if (!directory_kind_is_internal(directory_kind_of(name))) {
         add_loss(arg, name, false, false);
     }
     return true;

@@ -24,6 +24,7 @@
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/duplicate_endpoint.h"
 #include "api/peer/key_use_endpoint.h"
+#include "api/peer/known_node_lists.h"
 #include "api/peer/ping_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
@@ -352,6 +353,9 @@ void vitals_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
 void ping_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+void own_certificate_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
 void probe_for_handle(struct exchange *exchange, const struct service *at) {

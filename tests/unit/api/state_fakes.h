@@ -3,6 +3,7 @@
 #ifndef TESTS_API_STATE_FAKES_H
 #define TESTS_API_STATE_FAKES_H
 
+#include "storage/known_nodes.h"
 #include "storage/lives.h"
 #include "storage/view.h"
 #include "storage/view_names.h"
@@ -119,6 +120,12 @@ enum errc view_outbox_has_notice(const struct view *view, const char *region, co
                                  const char *name, bool *ret) {
     assert_string_equal(region, "eu-west-1");
     *ret = fake_state.n_notices > 0;
+    return OK;
+}
+
+enum errc view_removed_nodes(const struct view *view, const char *region,
+                             struct removed_nodes *ret) {
+    ret->n = 0;
     return OK;
 }
 

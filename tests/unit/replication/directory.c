@@ -89,9 +89,9 @@ static unsigned level_of(struct region *r) {
 /* NULL: the copy has everything. */
 static struct proposal *next_page(struct region *home, struct region *copy) {
     const struct directory_eyes there = {home->m.region, machine_view(&home->m), home->keyring,
-                                         NULL};
-    const struct directory_eyes here = {copy->m.region, machine_view(&copy->m), copy->keyring,
-                                        NULL};
+                                         NULL, false};
+    const struct directory_eyes here = {copy->m.region, machine_view(&copy->m), copy->keyring, NULL,
+                                        false};
     struct directory_answer answer = {.page = NULL};
     Redoubt__Directory *head = head_of(copy);
     struct proposal *proposal = NULL;
@@ -161,7 +161,7 @@ static void test_everything_comes_over(void **state) {
 static void test_entries_that_lack_something_do_not_come(void **state) {
     struct pair *pair = *state;
     const struct directory_eyes there = {EAST, machine_view(&pair->home.m), pair->home.keyring,
-                                         NULL};
+                                         NULL, false};
     Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
     Redoubt__User user = REDOUBT__USER__INIT;
     struct directory_answer answer = {.page = NULL};
@@ -340,7 +340,7 @@ static void test_a_region_without_a_level_does_not_answer(void **state) {
     buf_init(&page, LIMIT_PEER_BODY);
     directory_ask_write(&ask, WEST, NULL, command_levels.newest);
     machine_open(&machine);
-    struct directory_eyes eyes = {WEST, machine_view(&machine), pair->copy.keyring, NULL};
+    struct directory_eyes eyes = {WEST, machine_view(&machine), pair->copy.keyring, NULL, false};
 
     assert_int_equal(directory_ask_answer(&eyes, ask.data, ask.len, &page), ERR_UNAVAILABLE);
     machine_begin(&machine, WEST);

@@ -322,9 +322,32 @@ groups:
           severity: warning
         annotations:
           problems: authority_ending
-          runbook: docs/nodes.md#replace-the-authority
+          runbook: docs/stolen.md#replace-only-the-authority
           summary: The certificate authority of {{ $labels.region }} ends in {{ $value | humanizeDuration }}, and so do all its certificates.
-          description: Replace the authority, and give its new certificate to the clients (docs/nodes.md).
+          description: Replace the authority as `redoubt status` says, and give its new certificate to the clients.
+
+      - alert: RedoubtRekeyUnfinished
+        expr: max by (job, region) (redoubt_rekey_unfinished * on (job, instance) group_left (region) redoubt:node) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          problems: rekey_unfinished
+          runbook: docs/stolen.md#shut-it-out
+          summary: The replacement of the authority in {{ $labels.region }} has not been finished, and no certificate is renewed until it is.
+          description: Run `redoubt status` for the next step, and for the node on which to take it.
+
+      - alert: RedoubtKeysExposed
+        expr: |
+          max by (job, region) (max_over_time(redoubt_exposed_items[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          problems: credentials_exposed access_keys_exposed machines_exposed root_key_exposed kms_keys_exposed secrets_exposed
+          runbook: docs/stolen.md#follow-status
+          summary: The thief of a node may still have keys or values of {{ $labels.region }}.
+          description: Run `redoubt status` for the next step, and `redoubt rekey list` for the items.
 
       - alert: RedoubtSettingRefused
         expr: (redoubt_settings_refused == 1) * on (job, instance) group_left (region) redoubt:node

@@ -660,6 +660,15 @@ static const struct pinned_op {
     {"ListInvitations", "POST /v1/invitations/list", "{id:s}", NULL},
     {"RevokeInvitation", "POST /v1/invitations/revoke", "{id:s,how:s!}", NULL},
     {"FetchInvitation", "POST /v1/invitation", "{}", NULL},
+    {"ListKnownNodes", "POST /v1/nodes/known", "{}", NULL},
+    {"ExchangeAuthority", "POST /v1/rekey/exchange", "{document:s,how:s}",
+     "{nodes:s,missing:s,lagging_machines:s}"},
+    {"FetchAuthorityKey", "POST /v1/rekey/authority-key", "{proof:s!}", "{key:s}"},
+    {"ReplaceKeys", "POST /v1/rekey/keys",
+     "{how:s!,after:s,witness_key:s,started_ms:n,stolen:s,regions:s,credentials:s}",
+     "{witness_key:s,next:s}"},
+    {"ListExposed", "POST /v1/rekey/exposed", "{after:s}",
+     "{exposed:[{kind:s,account:s,name:s,user:s,rotates:b}],next:s}"},
 };
 
 static const struct pinned_op *find_pinned(const struct op *op) {

@@ -7,6 +7,7 @@
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/duplicate_endpoint.h"
 #include "api/peer/key_use_endpoint.h"
+#include "api/peer/known_node_lists.h"
 #include "api/peer/ping_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
@@ -41,7 +42,7 @@ struct exchange {
     enum request_from from;
 };
 
-enum { MEMBER = 0x11, FORMER_MEMBER = 0x12 };
+enum { MEMBER = 0x11, FORMER_MEMBER = 0x12, STOLEN = 0x13 };
 
 static bool has_witness_certificate, is_witness;
 static uint64_t shown_generation;
@@ -75,6 +76,9 @@ bool node_has_member(const struct node *node, uint64_t id) {
     return id == MEMBER;
 }
 void ping_handle(struct exchange *exchange, const struct service *service) {
+    exchange->n_seen++;
+}
+void own_certificate_handle(struct exchange *exchange, const struct service *service) {
     exchange->n_seen++;
 }
 int64_t region_clock_own_ms(struct region_clock *clock) {
@@ -155,6 +159,12 @@ void admin_forwarded_handle(struct exchange *exchange, const struct service *ser
 }
 enum errc view_each_peer(const struct view *view,
                          bool (*each)(void *arg, const Redoubt__Peer *peer), void *arg) {
+    return OK;
+}
+
+enum errc view_removed_nodes(const struct view *view, const char *region,
+                             struct removed_nodes *ret) {
+    *ret = (struct removed_nodes){.n = strcmp(region, "eu-west-1") == 0, .ids = {STOLEN}};
     return OK;
 }
 
@@ -274,6 +284,15 @@ static const struct expected {
     {"POST", "/v1/certificates/renew", true, true, false},
     /* A proof of the key is enough for a member of this region whose certificate has expired. */
     {"POST", "/v1/certificates/revive", true, true, true},
+    /* Certificates and the addresses of nodes are no secret. */
+    {"POST", "/v1/certificates/own", false, true, false},
+    {"POST", "/v1/nodes/known", true, false, false},
+    /* An order counts only with the signature of a node that is on record. */
+    {"POST", "/v1/rekey/exchange", true, false, false},
+    /* The caller must show a certificate that the order pins, or one of the new authority. */
+    {"POST", "/v1/rekey/authority-key", true, true, false},
+    /* A region that shares the identities has their home replace its keys. */
+    {"POST", "/v1/rekey/keys", true, false, false},
     /* A member of a failover group reads the audit records, which have no secret values. */
     {"POST", "/v1/audit/events", true, false, false},
     /* Only a witness gets these settings, which name no destination. */
@@ -378,7 +397,8 @@ static void test_the_certificate_of_a_witness(void **state) {
 
         has_witness_certificate = true;
         expect(row, "eu-north-1", MEMBER,
-               is_among(OF_A_VOTE "/v1/certificates/renew /v1/settings/witness ", row));
+               is_among(OF_A_VOTE "/v1/certificates/renew /v1/settings/witness /v1/nodes/known ",
+                        row));
         expect(row, "eu-west-1", MEMBER, is_among("", row));
         expect(row, "us-east-1", MEMBER, is_among("", row));
         has_witness_certificate = false;
@@ -390,10 +410,12 @@ static void test_the_certificate_of_a_witness(void **state) {
 static void test_the_paths_of_a_witness(void **state) {
     is_witness = true;
     for (size_t i = 0; i < peer_paths_len; i++) {
-        expect(&peer_paths[i], "eu-west-1", MEMBER,
-               is_among(OF_A_VOTE "/v1/region /v1/promotions/witness /v1/overview/region "
-                                  "/v1/regions/introduce /v1/groups/state ",
-                        &peer_paths[i]));
+        expect(
+            &peer_paths[i], "eu-west-1", MEMBER,
+            is_among(OF_A_VOTE
+                     "/v1/region /v1/promotions/witness /v1/overview/region "
+                     "/v1/regions/introduce /v1/groups/state /v1/nodes/known /v1/rekey/exchange ",
+                     &peer_paths[i]));
     }
     is_witness = false;
 }
@@ -430,6 +452,16 @@ static void test_the_generations_of_a_site(void **state) {
     shown_generation = 0;
 }
 
+static void test_a_node_that_its_region_has_removed(void **state) {
+    assert_int_equal(peer_regions_read(known_regions(), NULL), OK);
+    for (size_t i = 0; i < peer_paths_len; i++) {
+        const struct peer_path *row = &peer_paths[i];
+
+        expect(row, "eu-west-1", STOLEN, expected_of(row)->anybody);
+        expect(row, "eu-west-1", MEMBER, expected_of(row)->region);
+    }
+}
+
 /* Strangers learn of no path. */
 static void test_other_paths(void **state) {
     assert_int_equal(knock("eu-west-1", 0, "GET", "/v1/nothing").status, 404);
@@ -451,6 +483,7 @@ int main(void) {
         cmocka_unit_test(test_the_certificate_of_a_witness),
         cmocka_unit_test(test_the_paths_of_a_witness),
         cmocka_unit_test(test_the_generations_of_a_site),
+        cmocka_unit_test(test_a_node_that_its_region_has_removed),
         cmocka_unit_test(test_other_paths),
         cmocka_unit_test(test_whose_request_it_is),
     };

@@ -550,6 +550,27 @@ static void test_settings_and_renewals(void **state) {
     FINDS("(authority_ending)", add_followers(), last->authority_ends_s = NOW_S + 364 * DAY_S);
 }
 
+static void add_theft(void) {
+    region.checks.exposure = (struct exposure_report){.closed_ms = 1, .keys_ms = 2, .safe_ms = 3};
+}
+
+static void test_a_theft(void **state) {
+    struct exposure_report *report = &region.checks.exposure;
+    struct overview_node_checks *node = &region.nodes[0].checks;
+
+    FINDS("", add_theft());
+    FINDS("rekey_unfinished", node->rekey.started_ms = 1, node->rekey.stage = REKEY_RENEW);
+    FINDS("", node->rekey.started_ms = 1, node->rekey.stage = REKEY_DONE);
+    FINDS("rekey_unfinished", add_theft(), report->keys_ms = 0);
+    FINDS("credentials_exposed", add_theft(), node->has_exposed_credentials = true);
+    FINDS("access_keys_exposed", add_theft(), report->counts[EXPOSED_ACCESS_KEY] = 1);
+    FINDS("machines_exposed", add_theft(), report->counts[EXPOSED_MACHINE] = 1);
+    FINDS("root_key_exposed", add_theft(), report->counts[EXPOSED_ROOT_KEY] = 1);
+    FINDS("kms_keys_exposed", add_theft(), report->counts[EXPOSED_KMS_KEY] = 1);
+    FINDS("secrets_exposed", add_theft(), report->counts[EXPOSED_SECRET] = 1);
+    FINDS("secrets_exposed", add_theft(), report->safe_ms = 0);
+}
+
 /* Gives all nodes a public URL that works, and the deployment's own certificate. */
 static void add_endpoint(const char *urls, const char *stored_ids) {
     add_followers();
@@ -691,6 +712,7 @@ int main(void) {
         cmocka_unit_test(test_settings_and_renewals),
         cmocka_unit_test(test_what_the_loss_of_a_region_costs),
         cmocka_unit_test(test_the_public_endpoint),
+        cmocka_unit_test(test_a_theft),
         cmocka_unit_test(test_every_kind_was_reported)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

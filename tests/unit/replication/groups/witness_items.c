@@ -20,7 +20,7 @@ static struct witness_seal seal;
 #define TEXT(text) arena_strdup(&seal.arena, text)
 
 static int set_up(void **state) {
-    seal = (struct witness_seal){.cipher_key = {1}, .mac_key = {2}};
+    seal = (struct witness_seal){.cipher_keys = {{1}}, .n_keys = 1, .mac_key = {2}};
     arena_init(&seal.arena, 64 * 1024 * 1024);
     FIELD_SET(&epoch, number, 3);
     FIELD_SET(&epoch, began_ms, 1000);
@@ -141,7 +141,7 @@ static void the_values_of_an_item_keep_their_number_and_order(void **state) {
 static void an_item_of_another_group_is_rejected(void **state) {
     const Redoubt__WireItem *item = sealed_secret("app/db", 10);
 
-    seal.cipher_key[0]++;
+    seal.cipher_keys[0][0]++;
     assert_null(open_item(item));
 }
 

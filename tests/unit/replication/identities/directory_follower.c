@@ -358,7 +358,7 @@ static void test_a_key_that_a_cut_off_home_has_deleted_stays_unusable(void **sta
 /* A survey must not take a new region for a home with identities of its own. */
 static void test_a_new_region_reports_the_home_of_its_setting(void **state) {
     struct region *west = &site_of(WEST)->region;
-    const struct directory_eyes eyes = {WEST, machine_view(&west->m), west->keyring, EAST};
+    const struct directory_eyes eyes = {WEST, machine_view(&west->m), west->keyring, EAST, false};
     struct directory_answer read = {.page = NULL};
     struct buf ask, out;
 

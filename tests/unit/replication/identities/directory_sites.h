@@ -98,7 +98,7 @@ static inline void answer(struct site *site) {
     call->code = ERR_REGION_UNREACHABLE;
     if (reaches(site, other) && !(site->misses_news && asks_for_news(call))) {
         const struct directory_eyes eyes = {other->region.m.region, machine_view(&other->region.m),
-                                            other->region.keyring, other->home};
+                                            other->region.keyring, other->home, false};
         call->code = OK;
         call->status = 200;
         buf_init(&call->response, LIMIT_PEER_BODY);
