@@ -13,6 +13,7 @@
 #include "storage/directory_seal.h"
 #include "storage/lives.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -278,8 +279,8 @@ static bool is_of_former_store(const Redoubt__Directory *head,
 }
 
 static enum errc answer_page(const struct directory_eyes *eyes, const Redoubt__Directory *head,
-                             const Redoubt__DirectoryAsk *ask, Redoubt__DirectoryPage *end,
-                             struct buf *out) {
+                             const Redoubt__DirectoryAsk *ask, bool has_all_kinds,
+                             Redoubt__DirectoryPage *end, struct buf *out) {
     const unsigned asker = level_or_first(ask->has_level, ask->level);
     const Redoubt__DirectoryPlace *place = ask->place;
     struct answering answering = {.eyes = eyes,
@@ -297,6 +298,7 @@ static enum errc answer_page(const struct directory_eyes *eyes, const Redoubt__D
     to.has_revision = true;
     to.has_level = answering.level > FIRST_LEVEL; /* nodes of that level do not know the member */
     to.level = answering.level;
+    answering.level = has_all_kinds ? UINT_MAX : answering.level;
     if (after != NULL) {
         code = view_each_directory_entry(eyes->view, "", after, answer_name, &answering);
         code = code == OK ? answering.code : code;
@@ -387,7 +389,7 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     } else if (strcmp(head->home, region) == 0 && head->is_waiting) {
         code = ERR_UNAVAILABLE; /* a restored home still has to get its last changes back */
     } else if (strcmp(head->home, region) == 0 || is_handing_over(head, region)) {
-        code = answer_page(eyes, head, ask, &end, out);
+        code = answer_page(eyes, head, ask, false, &end, out);
     } else {
         (void)wire_append(out, &end.base);
     }
@@ -434,7 +436,9 @@ enum errc directory_page_write(const struct directory_eyes *eyes,
         from.after = place->after;
         ask.place = &from;
     }
-    code = answer_page(eyes, head, &ask, &end, out);
+    /* The members of a group have equal copies. An entry of a later level exists only if all of
+     * them have that level. */
+    code = answer_page(eyes, head, &ask, true, &end, out);
     redoubt__directory__free_unpacked(head, NULL);
     return code == OK && out->failed ? ERR_NO_MEMORY : code;
 }

@@ -257,8 +257,11 @@ def test_a_whole_site_is_stolen(machines):
     assert f"belongs to {EAST}" in owner.europe.run("rekey", "stolen", owner.east1.host, status=1).stderr
     assert "nowhere" in owner.at.run("rekey", "stolen", "nowhere", status=1).stderr
     assert "Nothing was changed" in owner.at.run("rekey", "stolen", WEST, "--dry-run").stdout and owner.open_findings() == []
-    owner.at.run("rekey", "stolen", WEST, status=3)
-    owner.finish()
+    owner.europe.run("rekey", "stolen", WEST, status=3)  # neither the home nor the primary
+    owner.trust()
+    owner.europe.run("rekey", "continue", "--clients-ready", "--accept-lockout")
+    owner.trust()
+    assert "access key" in owner.europe.run("rekey", "list").stdout
     del owner.regions[owner.west]
     owner.regions[owner.east1] = EAST
     assert not any(loot.is_served(loot.connect(machine.host, loot.PEERS, *identity)) for machine in owner.regions)
