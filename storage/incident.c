@@ -1,5 +1,7 @@
 #include "storage/incident.h"
 
+#include "crypto/digest.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -66,7 +68,7 @@ bool incident_exposes_version(const struct incident *incident, const Redoubt__Se
         if (is_old(incident, other) &&
             (other == version ||
              (other->digest.len > 0 && other->digest.len == version->digest.len &&
-              memcmp(other->digest.data, version->digest.data, other->digest.len) == 0))) {
+              digest_equal(other->digest.data, version->digest.data, other->digest.len)))) {
             return true;
         }
     }

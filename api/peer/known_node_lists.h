@@ -21,7 +21,7 @@ struct known_node {
 
 /* The reply of ListKnownNodes. */
 struct known_report {
-    uint64_t digest; /* of the answering region's own list */
+    uint64_t digest; /* identifies the answering region's own list */
     struct known_node *nodes;
     size_t n;
 };

@@ -1,4 +1,4 @@
-"""What a thief can do with a copy of a node's files. This module reads the store as storage/FORMAT.md describes it, and shares no code with
+"""A thief who has a copy of a node's files. This module reads the store as storage/FORMAT.md describes it, and shares no code with
 the server. KEYS has an attempt for each kind of key, and kinds_in_the_code() finds the kinds that it must have."""
 import base64
 import contextlib
@@ -268,7 +268,7 @@ class Loot:
     def forges_a_session(self):
         key_id, secret, now = b"ASIA" + b"A" * 16, b"s" * 40, int(time.time() * 1000)
         session = packed((1, secret), (2, ACCOUNT.encode()), (6, now), (7, now + 900_000))
-        tokens = (b"\1" + struct.pack("<I", entry[1]) + bytes(12) + AESGCM(key).encrypt(bytes(12), session, binding(b"session token", key_id, number=entry[1]))
+        tokens = (struct.pack("<BI12x", 1, entry[1]) + AESGCM(key).encrypt(bytes(12), session, binding(b"session token", key_id, number=entry[1]))
                   for entry, key in self.secrets(SESSION_KEY))
         return any(self.signs(key_id.decode(), secret.decode(), base64.b64encode(token).decode()) for token in tokens)
 
@@ -278,7 +278,8 @@ class Loot:
             builder = x509.CertificateBuilder(name_of(f"O=Redoubt machines;CN={entry[3].decode()}"), certificate.x509.subject,
                                               certificate.key.public_key(), certificate.serial, now - DAY / 1440, now + DAY / 24,
                                               list(certificate.x509.extensions))
-            certificate.base64 = base64.b64encode(builder.sign(ed25519.Ed25519PrivateKey.from_private_bytes(authority), None).public_bytes(DER)).decode()
+            forged = builder.sign(ed25519.Ed25519PrivateKey.from_private_bytes(authority), None)
+            certificate.base64 = base64.b64encode(forged.public_bytes(DER)).decode()
             arn = self.owner.machine_arn(entry[2].decode())
             members = {"trustAnchorArn": arn, "profileArn": arn, "roleArn": f"arn:aws:iam::{ACCOUNT}:role/{entry[4].decode()}"}
             target, headers, body = signed_request(f"{victim.host}:{API}", certificate, members, region=victim.region)
@@ -348,8 +349,8 @@ class Loot:
                    for sealed in first(record).values() if isinstance(sealed, bytes) and len(sealed) > 16)
 
     def attempts(self):
-        """Returns the names of the attempts that succeed."""
-        wanted = {attempt for attempt in KEYS.values() if callable(attempt)} - (set() if self.owner.witness else {Loot.opens_a_new_item_of_the_witness})
+        """Returns for each attempt whether it succeeds."""
+        wanted = set(filter(callable, KEYS.values())) - (set() if self.owner.witness else {Loot.opens_a_new_item_of_the_witness})
         return {attempt.__name__: bool(attempt(self)) for attempt in sorted(wanted, key=lambda attempt: attempt.__name__)}
 
 
@@ -372,7 +373,8 @@ def kinds_in_the_code():
     listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "*.c", ":!tests", ":!bench"], cwd=ROOT, capture_output=True, text=True,
                             check=True).stdout.split()
     source = "".join((ROOT / name).read_text() for name in listed)
-    settings = re.findall(r'(?m)^T\("(\w+)", "(\w*(?:key|credentials|passphrase|password|token|secret))"', (ROOT / "server/config/conf.def").read_text())
+    table = (ROOT / "server/config/conf.def").read_text()
+    settings = re.findall(r'(?m)^T\("(\w+)", "(\w*(?:key|credentials|passphrase|password|token|secret))"', table)
     patterns = (r'digest_hkdf\([^;"]*"([^"]+)"', r'keyring_seal_own\([^;"]*"([^"]+)"', r'(?s)bool directory_secret\(.*?\n}', r'"(redoubt kms key)"')
     derived, sealed, (function,), stored = (re.findall(pattern, source) for pattern in patterns)
     return {*(f"[{section}] {name}" for section, name in settings), *derived, *sealed, *stored, *re.findall(r'what = "([^"]+)"', function)}

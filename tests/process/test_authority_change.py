@@ -1,4 +1,4 @@
-"""Once a node has dropped an authority, the connections that its certificates have opened end too (docs/nodes.md)."""
+"""Once a node has dropped an authority, the connections that its certificates have opened end too (docs/reference/keys.md)."""
 import http.client
 import shutil
 import signal

@@ -91,7 +91,7 @@ def test_nodes(machines):
     for name in former:
         machines.servers[name].send_signal(signal.SIGHUP)
     for name in former:
-        machines.follow(page["Replace certificates"].replace("node2", name))
+        machines.follow(sections("reference/keys.md")["Replace certificates"].replace("node2", name))
         machines.servers[name].send_signal(signal.SIGHUP)
         eventually(lambda: shown_to_clients(machines, name) != former[name], SECONDS, 0.1, what="the new certificate")
     machines.follow(drop)

@@ -18,6 +18,8 @@ from test_production import NODES, deployment
 
 pytestmark = pytest.mark.filterwarnings("ignore:Unverified HTTPS")
 PAGE = sections("stolen.md")
+DATA = "var/lib/redoubt/data"
+KINDS = set(re.findall(r'"(\w+_exposed|rekey_\w+)"', (loot.ROOT / "api/status/overview_problems.def").read_text()))
 REGIONS = {"east2": "us-east-1", "east3": "us-east-1", "west1": "us-west-2", "europe1": "eu-west-1"}
 LOADS = {"web1": "sudo redoubt run --env NAME=app/db#username -- printenv NAME",
          "east2": ". ./ann.env; aws secretsmanager put-secret-value --secret-id load --secret-string 0 --ca-bundle trusted.crt"}
@@ -49,8 +51,8 @@ class Owner:
 
     def client(self, service):
         key_id, secret = self.east.run(". ./ann.env; echo $AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY").split()
-        return boto3.client(service, region_name="us-east-1", endpoint_url=f"https://{self.east.address}:7400", verify=False, aws_access_key_id=key_id,
-                            aws_secret_access_key=secret, config=botocore.config.Config(proxies={}))
+        return boto3.client(service, region_name="us-east-1", endpoint_url=f"https://{self.east.address}:7400", verify=False,
+                            aws_access_key_id=key_id, aws_secret_access_key=secret, config=botocore.config.Config(proxies={}))
 
     def bundle(self):
         return self.east.path(f"home/{USER}/trusted.crt")
@@ -68,7 +70,7 @@ class Owner:
             self.east.run("mv ca.crt trusted.crt; sleep 3")  # a call in flight has the former file
 
     def kinds(self):
-        return {row["kind"] for row in self.site.status()["problems"]} & set(re.findall(r'"(\w+_exposed|rekey_\w+)"', self.table))
+        return {row["kind"] for row in self.site.status()["problems"]} & KINDS
 
     def take_step(self, kind, act):
         eventually(lambda: kind in self.kinds(), 60, 1, kind)
@@ -99,15 +101,13 @@ class Owner:
         for name in self.exposed("secret"):
             self.client("secretsmanager").put_secret_value(SecretId=name, SecretString="new")
 
-    table = (loot.ROOT / "api/status/overview_problems.def").read_text()
-
 
 def test_the_page(tmp_path):
     with deployment(tmp_path) as (site, _):
         machines, owner = site.machines, Owner(site)
-        victims = [loot.Victim(region, machines[name].address, machines[name].path("var/lib/redoubt"), machines[name].path("etc/redoubt/node.crt"))
+        victims = [loot.Victim(region, machines[name].address, machines[name].path(DATA), machines[name].path("etc/redoubt/node.crt"))
                    for name, region in REGIONS.items()]
-        thief = loot.Loot(tmp_path / "loot", machines["east1"].path("etc/redoubt"), machines["east1"].path("var/lib/redoubt"), victims, owner)
+        thief = loot.Loot(tmp_path / "loot", machines["east1"].path("etc/redoubt"), machines["east1"].path(DATA), victims, owner)
         assert [name for name, works in thief.attempts().items() if not works] == []
         password = machines["web1"].run("sudo redoubt secret get 'app/db#password'")
         with load(site):

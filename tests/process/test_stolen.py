@@ -15,7 +15,7 @@ import loot
 from cluster import BINARY, eventually
 from enrolment import Host
 from settings import edit
-from test_replacement import attempt, burn, deploy, findings, status, wait_safe
+from test_replacement import attempt, burn, deploy, status, wait_safe
 from test_setup import ASIA, EAST, ENVIRONMENT, EUROPE, WEST, client, exported, some_machines  # noqa: F401
 
 pytestmark = [pytest.mark.never_repeated("a check of access"), pytest.mark.filterwarnings("ignore:Unverified HTTPS")]
@@ -118,8 +118,8 @@ class Owner(cures.Person):
 
     def fill(self, blank, step, shown):
         if blank == "KEY_ID":
-            self.env = self.env | {name: value for name, value in exported(self.at.run("access-key", "create", "--user", "app", "--env").stdout).items()
-                                   if "KEY" in name}
+            made = exported(self.at.run("access-key", "create", "--user", "app", "--env").stdout)
+            self.env = self.env | {name: value for name, value in made.items() if "KEY" in name}
             time.sleep(1)
         return [row["name"] for row in self.exposed({"KEY_ID": "access key", "NAME": "machine"}[blank])]
 

@@ -113,8 +113,9 @@ def installed(plan: Plan, rng: random.Random) -> Plan:
 def rekeyed(plan: Plan) -> Plan:
     """Sessions and tokens end with their keys, and the nemesis knows only the first authority's files."""
     ended = ("roles", "pages", "feed", "renewal", "authorities")
+    faults = ("isolate", "cut", "kill", "power_cut", "pause", "disk", "strand")
     return dataclasses.replace(plan, workloads=[*(name for name in plan.workloads if name not in ended), "rekeying"],
-                               faults=[name for name in plan.faults if name in ("isolate", "cut", "kill", "power_cut", "pause", "disk", "strand")] or ["kill"])
+                               faults=[name for name in plan.faults if name in faults] or ["kill"])
 
 
 def aimed(plan: Plan, needs: dict, rng: random.Random) -> Plan:

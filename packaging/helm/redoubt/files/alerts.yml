@@ -239,7 +239,7 @@ groups:
           severity: warning
         annotations:
           problems: certificate_expiring
-          runbook: docs/nodes.md#replace-certificates
+          runbook: docs/reference/keys.md#replace-certificates
           summary: The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           description: Replace its files. The node loads them without a restart.
 
@@ -250,7 +250,7 @@ groups:
           severity: critical
         annotations:
           problems: certificate_expiring certificate_expired
-          runbook: docs/nodes.md#replace-certificates
+          runbook: docs/reference/keys.md#replace-certificates
           summary: The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires within two days, or has expired.
           description: Replace its files now, because clients and other nodes refuse an expired certificate. The node loads them without a restart.
 
@@ -261,7 +261,7 @@ groups:
           severity: warning
         annotations:
           problems: certificate_refused
-          runbook: docs/nodes.md#replace-certificates
+          runbook: docs/reference/keys.md#replace-certificates
           summary: Node {{ $labels.instance }} has refused its new {{ $labels.certificate }} certificate, and still uses the old one.
           description: The log event server.certificate_kept gives the reason. Correct the files before the node restarts.
 
