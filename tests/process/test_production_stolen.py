@@ -22,7 +22,7 @@ DATA = "var/lib/redoubt/data"
 KINDS = set(re.findall(r'"(\w+_exposed|rekey_\w+)"', (loot.ROOT / "api/status/overview_problems.def").read_text()))
 REGIONS = {"east2": "us-east-1", "east3": "us-east-1", "west1": "us-west-2", "europe1": "eu-west-1"}
 LOADS = {"web1": "sudo redoubt run --env NAME=app/db#username -- printenv NAME",
-         "east2": ". ./ann.env; aws secretsmanager put-secret-value --secret-id load --secret-string 0 --ca-bundle trusted.crt"}
+         "east2": ". ./ann.env; aws secretsmanager put-secret-value --secret-id load --secret-string $SRANDOM --ca-bundle trusted.crt"}
 
 
 @contextlib.contextmanager
@@ -82,7 +82,8 @@ class Owner:
 
     def remove_credentials(self):
         for name in REGIONS:
-            self.site.machines[name].run("sudo sed -i /^credentials/d /etc/redoubt/redoubt.conf; sudo systemctl reload redoubt; "
+            self.site.machines[name].run("sudo sed -i /^credentials/d /etc/redoubt/redoubt.conf; "
+                                         "sudo systemctl kill --kill-whom=main --signal=HUP redoubt; sleep 1; "
                                          "sudo rm -f /etc/redoubt/credentials /etc/redoubt/admin.env")
 
     def replace_access_keys(self):

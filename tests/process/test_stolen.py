@@ -268,7 +268,7 @@ def test_a_whole_site_is_stolen(machines):
     owner.client().put_secret_value(SecretId="app/db", SecretString="second")
     owner.follow_status("credentials_exposed", "access_keys_exposed", "secrets_exposed")
     new = owner.spares[0]
-    new.join(re.search(r"redoubt1-\S+", owner.at.run("invite", f"{WEST}={new.host}", "--replace").stdout)[0])
+    new.join(re.search(r"redoubt1-\S+", owner.europe.run("invite", f"{WEST}={new.host}", "--replace").stdout)[0])
     new.start()
     owner.at.run("rekey", "accept")
     wait_safe(owner.at)
@@ -334,3 +334,18 @@ def test_the_only_node_is_stolen_and_restored(machines):
     assert client(only.admin() | {"AWS_CA_BUNDLE": str(new.folder)}).get_secret_value(SecretId="app/db")["SecretString"] == "first"
     assert len(loot.open_keys(loot.read_state(only.folder / "data"), EAST.encode(), root)[1]) == 2 * len(material) > 0
     assert [row["kind"] for row in status(only)["problems"]] == ["credentials_exposed", "root_key_exposed", "secrets_exposed"]
+
+
+def test_a_removed_region_has_the_authority(machines):
+    east, west, europe = machines[:3]
+    east.init().start()
+    for machine, line in zip((west, europe), east.invite(f"{WEST}={west.host}", f"{EUROPE}={europe.host}")):
+        machine.join(line)
+        machine.start()
+    forged = loot.forge(west.folder, europe.folder / "node.crt", west.folder / "forged.pem")
+    eventually(lambda: attempt(east, "rekey", "authority", "--dry-run").returncode == 0, 60, 1)
+    burn(west)
+    advised = re.search(r"redoubt (rekey .*)", east.run("region", "remove", WEST, "--force").stdout)[1]
+    assert loot.is_served(loot.connect(east.host, loot.PEERS, forged))
+    east.run(*advised.split(), "--clients-ready")
+    assert not any(loot.is_served(loot.connect(machine.host, loot.PEERS, forged)) for machine in (east, europe))
