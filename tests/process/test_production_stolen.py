@@ -141,4 +141,4 @@ def test_the_page(tmp_path):
         for step in others:
             owner.type(step)
         site.wait_until_safe()
-        assert machines["web1"].run("sudo redoubt secret get app/db#username") == "app"
+        assert machines["web1"].run("sudo redoubt secret get app/db#username 2>/dev/null") == "app"
