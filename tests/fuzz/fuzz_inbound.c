@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "cluster/raft/node.h"
+#include "replication/batch.pb-c.h"
 #include "replication/inbound.h"
 #include "replication/outgoing.h"
 #include "storage/open.h"
@@ -69,6 +70,16 @@ static void check_answer(const struct inbound_context *context, const Redoubt__R
     outgoing_list_fini(&list);
 }
 
+/* A whole batch is refused only for its incarnation header. That may be outdated, or have a field
+ * with the number 0, which protobuf-c reads in a long encoding but not in the one that it writes.
+ */
+static void check_refusal(const uint8_t *data, size_t size) {
+    Redoubt__WireBatch *batch = redoubt__wire_batch__unpack(NULL, size, data);
+
+    CHECK(batch != NULL && batch->standing != NULL);
+    redoubt__wire_batch__free_unpacked(batch, NULL);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct inbound_context context = {.region = OWN, .world = world_system()};
     struct proposal *proposal = NULL;
@@ -87,8 +98,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     txn = txn_new(engine); /* never committed: each input meets the same state */
     apply(txn, &proposal->command, &result);
-    if (!is_prerequisite) {
+    if (!is_prerequisite && result->code == OK) {
         check_answer(&context, result);
+    } else if (!is_prerequisite) {
+        check_refusal(data, size);
     }
     command_result_free(result);
     txn_free(txn);
