@@ -61,12 +61,23 @@ void wire_write_head(struct buf *out, const char *from, const char *to,
     (void)wire_append(out, &head.base);
 }
 
+/* A member stores parts of every other member's report in one record, with their unknown fields.
+ * That record must stay below LIMIT_RECORD, because apply cannot fail. */
+static bool report_fits(const Redoubt__GroupReport *report) {
+    return report == NULL || redoubt__group_report__get_packed_size(report) <= WIRE_REPORT_MAX;
+}
+
 enum errc wire_read_batch(struct wire_memory *memory, const uint8_t *data, size_t len,
                           Redoubt__WireBatch **ret) {
     Redoubt__WireBatch *batch = redoubt__wire_batch__unpack(&memory->allocator, len, data);
 
-    if (batch == NULL) {
+    if (batch == NULL || !report_fits(batch->group)) {
+        redoubt__wire_batch__free_unpacked(batch, &memory->allocator);
         return ERR_MALFORMED;
+    }
+    /* The receiver subtracts this time from its own, which must not overflow. */
+    if (batch->page != NULL && batch->page->complete_ms < 0) {
+        batch->page->complete_ms = 0;
     }
     *ret = batch;
     return OK;
@@ -75,8 +86,13 @@ enum errc wire_read_batch(struct wire_memory *memory, const uint8_t *data, size_
 enum errc wire_read_verdicts(struct wire_memory *memory, const uint8_t *data, size_t len,
                              Redoubt__WireVerdicts **ret) {
     Redoubt__WireVerdicts *verdicts = redoubt__wire_verdicts__unpack(&memory->allocator, len, data);
+    bool fits = verdicts != NULL && report_fits(verdicts->group);
 
-    if (verdicts == NULL) {
+    for (size_t i = 0; fits && i < verdicts->n_groups; i++) {
+        fits = report_fits(verdicts->groups[i]);
+    }
+    if (!fits) {
+        redoubt__wire_verdicts__free_unpacked(verdicts, &memory->allocator);
         return ERR_MALFORMED;
     }
     *ret = verdicts;

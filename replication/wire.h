@@ -15,6 +15,10 @@
 /* The level of PROTOCOL.md that this release speaks, and those from which on something is said. */
 enum { WIRE_LEVEL = 2, WIRE_LEVEL_OF_PARTS = 2 };
 
+/* The bytes of a failover group's report. The largest configuration with the most pending names
+ * takes about a third of this. */
+enum { WIRE_REPORT_MAX = 1024 * 1024 };
+
 #define WIRE_PATH         "/v1/replicate"
 #define WIRE_CONTENT_TYPE "application/x-protobuf"
 
@@ -40,7 +44,7 @@ void wire_write_head(struct buf *out, const char *from, const char *to,
                      const struct wire_complete *complete);
 
 /* *ret is owned: free it with the generated function and &memory->allocator. ERR_MALFORMED also
- * when the budget does not suffice. Borrows `data`. */
+ * when the budget does not suffice, or a report exceeds WIRE_REPORT_MAX. Borrows `data`. */
 MUSTCHECK enum errc wire_read_batch(struct wire_memory *memory, const uint8_t *data, size_t len,
                                     Redoubt__WireBatch **ret);
 MUSTCHECK enum errc wire_read_verdicts(struct wire_memory *memory, const uint8_t *data, size_t len,
