@@ -5,9 +5,18 @@
 
 #include <string.h>
 
+/* A seal shows only that some holder of the key has written the item. This function therefore
+ * checks the fields that this file reads, and the receiver checks the others as in any page. */
 static Redoubt__WireItem *open_item(struct witness_seal *seal, enum seal_purpose purpose,
                                     const uint8_t *tag, ProtobufCBinaryData sealed) {
-    return witness_open_message(seal, purpose, tag, &redoubt__wire_item__descriptor, sealed);
+    Redoubt__WireItem *item =
+        witness_open_message(seal, purpose, tag, &redoubt__wire_item__descriptor, sealed);
+    bool is_valid = item != NULL && (item->identities == NULL || item->identities->to != NULL);
+
+    for (size_t i = 0; is_valid && i < item->n_keys; i++) {
+        is_valid = item->keys[i]->key != NULL && item->keys[i]->key->id != NULL;
+    }
+    return witness_seal_require(seal, is_valid) ? item : NULL;
 }
 
 /* `sealed` must have room for the part. `plain` is NULL if the witness has the part already. */
@@ -100,7 +109,7 @@ static void open_values(struct witness_seal *seal, const Redoubt__SealedItem *se
                 open_item(seal, SEAL_PART, value_tag(seal, body, version).data,
                           sealed->parts[body->n_values]->data);
 
-            if (part != NULL) {
+            if (part != NULL && witness_seal_require(seal, part->n_values == 1)) {
                 body->values[body->n_values++] = part->values[0];
                 add_keys(seal, body, part);
             }

@@ -194,7 +194,8 @@ static void open_config(struct witness_seal *seal, const Redoubt__GroupConfig *c
         seal, SEAL_CONFIG, NULL, &redoubt__group_report__descriptor, config->sealed);
 
     if (whole == NULL ||
-        !witness_seal_require(seal, whole->config->version == ret->self->version)) {
+        !witness_seal_require(seal, group_config_is_valid(whole->config) &&
+                                        whole->config->version == ret->self->version)) {
         return;
     }
     ret->config = whole->config;
