@@ -45,7 +45,7 @@ uint8_t *buf_reserve(struct buf *buf, size_t len) {
         buf->data = data;
         buf->room = room;
     }
-    return buf->data + buf->len;
+    return buf->data != NULL ? buf->data + buf->len : NULL; /* NULL + 0 is undefined */
 }
 
 void buf_expect(struct buf *buf, size_t len) {

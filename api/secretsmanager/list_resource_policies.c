@@ -31,7 +31,7 @@ const struct op op_secretsmanager_list_resource_policies = {
 
 /* Returns the names of the secret's policies, starting at index `first`. */
 static struct shape_list names_of(struct op_context *context, const Redoubt__Secret *secret,
-                                  int64_t first) {
+                                  size_t first) {
     const char *const names[POLICIES_MAX] = {
         secret->policy != NULL ? OP_POLICY_DEFAULT : NULL,
         secret->account_origin != NULL ? COPY_POLICY : NULL,
@@ -39,7 +39,7 @@ static struct shape_list names_of(struct op_context *context, const Redoubt__Sec
     struct part *items = arena_alloc(context->arena, POLICIES_MAX * sizeof(*items));
     size_t n = 0;
 
-    for (int64_t i = first; items != NULL && i < POLICIES_MAX; i++) {
+    for (size_t i = first; items != NULL && i < POLICIES_MAX; i++) {
         if (names[i] != NULL) {
             items[n++].policy_name = names[i];
         }
@@ -69,7 +69,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     if (code != OK) {
         return code;
     }
-    out->policies = names_of(context, secret, at.is_set ? at.when : 0);
+    out->policies = names_of(context, secret, at.is_set ? (size_t)at.when : 0);
     if (out->policies.n > max) {
         out->policies.n = max;
         at = (struct list_position){.is_set = true, .when = POLICIES_MAX - 1};
