@@ -1,6 +1,8 @@
 /* Runs every file of a corpus folder through a fuzz target, and each once more cut short and with a
  * byte flipped, so that the corpora are tests with any compiler. An empty or missing folder fails.
  */
+#include "tests/fuzz/driver.h"
+
 #include "base/check.h"
 
 #include <dirent.h>
@@ -9,7 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+__attribute__((weak)) bool fuzz_has_reached_parser(void) {
+    return true;
+}
 
 enum { INPUT_MAX = 4 * 1024 * 1024 };
 
@@ -62,5 +66,9 @@ int main(int argc, char **argv) {
     }
     (void)closedir(folder);
     (void)printf("%u inputs\n", files);
+    if (!fuzz_has_reached_parser()) {
+        (void)puts("No input got past authentication. Record the corpus again: tests/fuzz/record");
+        return 1;
+    }
     return files == 0;
 }
