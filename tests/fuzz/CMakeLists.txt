@@ -25,6 +25,9 @@ function(fuzz_wrap target)
 endfunction()
 
 function(fuzz_support target what)
+  if(what STREQUAL web_identity) # its inputs are text, so it needs no mutator
+    fuzz_wrap(${target} web_keys_verify)
+  endif()
   if(WRAPPED_${what})
     target_sources(${target} PRIVATE ${SUPPORT_${what}} $<$<BOOL:${REDOUBT_FUZZ}>:support/mutator.c>)
     target_compile_definitions(${target} PRIVATE FUZZ_STATES="${CMAKE_CURRENT_SOURCE_DIR}/corpus/${what}.states")
