@@ -52,7 +52,7 @@ static STACK_OF(X509) * parse(const char *text, size_t len) {
 
     ERR_clear_error();
     while (bio != NULL && certs != NULL &&
-           (cert = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL &&
+           (cert = PEM_read_bio_X509(bio, NULL, tls_pem_no_passphrase, NULL)) != NULL &&
            sk_X509_push(certs, cert) > 0) {
     }
     if (cert != NULL || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
@@ -322,7 +322,8 @@ bool tls_chain_id(const char *chain, char out[AUTHORITY_ID + 1]) {
 
 bool tls_chain_has_host(const char *chain, const char *host) {
     AUTO(free_bio) BIO *bio = BIO_new_mem_buf(chain, -1);
-    AUTO(free_cert) X509 *cert = bio != NULL ? PEM_read_bio_X509(bio, NULL, NULL, NULL) : NULL;
+    AUTO(free_cert)
+    X509 *cert = bio != NULL ? PEM_read_bio_X509(bio, NULL, tls_pem_no_passphrase, NULL) : NULL;
 
     return tls_covers_host(cert, host, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
 }

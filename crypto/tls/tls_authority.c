@@ -3,6 +3,7 @@
 #include "crypto/digest.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls_internal.h"
+#include "crypto/tls/tls_pem.h"
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -27,7 +28,7 @@ static X509 *find(BIO *in, const uint8_t wanted[32]) {
     unsigned len = 0;
 
     for (int i = 0; i < CERTIFICATES_MAX; i++) {
-        X509 *cert = PEM_read_bio_X509(in, NULL, NULL, NULL);
+        X509 *cert = PEM_read_bio_X509(in, NULL, tls_pem_no_passphrase, NULL);
         if (cert == NULL) {
             break;
         }

@@ -386,7 +386,8 @@ enum errc tls_request_create(const char *key_path, struct buf *ret_request, stru
 static EVP_PKEY *key_of_request(const uint8_t *data, size_t len) {
     AUTO(free_bio) BIO *bio = len <= REQUEST_MAX ? BIO_new_mem_buf(data, (int)len) : NULL;
     AUTO(free_request)
-    X509_REQ *request = bio != NULL ? PEM_read_bio_X509_REQ(bio, NULL, NULL, NULL) : NULL;
+    X509_REQ *request =
+        bio != NULL ? PEM_read_bio_X509_REQ(bio, NULL, tls_pem_no_passphrase, NULL) : NULL;
     EVP_PKEY *key = request != NULL ? X509_REQ_get_pubkey(request) : NULL;
     char curve[32] = "";
 

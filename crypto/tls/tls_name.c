@@ -232,7 +232,8 @@ bool tls_thumbprint(const char *pem, size_t len, char out[TLS_THUMBPRINT + 1]) {
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned digest_len = 0;
     BIO *text = BIO_new_mem_buf(pem, (int)len);
-    AUTO(free_cert) X509 *cert = text != NULL ? PEM_read_bio_X509(text, NULL, NULL, NULL) : NULL;
+    AUTO(free_cert)
+    X509 *cert = text != NULL ? PEM_read_bio_X509(text, NULL, tls_pem_no_passphrase, NULL) : NULL;
     const bool is_read = cert != NULL && X509_digest(cert, EVP_sha1(), digest, &digest_len) == 1 &&
                          2 * digest_len == TLS_THUMBPRINT;
 

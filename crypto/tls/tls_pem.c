@@ -33,8 +33,7 @@ enum errc tls_pem_failed(struct err *err, const char *what, const char *path) {
     return ERR_CRYPTO;
 }
 
-/* Without this callback, OpenSSL would prompt for a passphrase on the terminal. */
-static int no_passphrase(char *out, int size, int writing, void *arg) {
+int tls_pem_no_passphrase(char *out, int size, int writing, void *arg) {
     (void)out, (void)size, (void)writing, (void)arg;
     return -1;
 }
@@ -106,7 +105,7 @@ enum errc tls_pem_read_key(const char *path, EVP_PKEY **ret, struct err *err) {
     }
     *ret = tls_preloaded_key(&pem.text);
     if (*ret == NULL) {
-        *ret = PEM_read_bio_PrivateKey(pem.bio, NULL, no_passphrase, NULL);
+        *ret = PEM_read_bio_PrivateKey(pem.bio, NULL, tls_pem_no_passphrase, NULL);
     }
     return close_pem(&pem, *ret != NULL, "no private key in", path, err);
 }
@@ -118,7 +117,7 @@ enum errc tls_pem_read_public_key(const char *path, EVP_PKEY **ret, struct err *
     if (errc != OK) {
         return errc;
     }
-    *ret = PEM_read_bio_PUBKEY(pem.bio, NULL, no_passphrase, NULL);
+    *ret = PEM_read_bio_PUBKEY(pem.bio, NULL, tls_pem_no_passphrase, NULL);
     return close_pem(&pem, *ret != NULL, "no public key in", path, err);
 }
 
@@ -131,17 +130,17 @@ enum errc tls_pem_read_cert(const char *path, X509 **ret, struct err *err) {
     }
     *ret = tls_preloaded_cert(&pem.text);
     if (*ret == NULL) {
-        *ret = PEM_read_bio_X509(pem.bio, NULL, no_passphrase, NULL);
+        *ret = PEM_read_bio_X509(pem.bio, NULL, tls_pem_no_passphrase, NULL);
     }
     return close_pem(&pem, *ret != NULL, "no certificate in", path, err);
 }
 
 /* Reads all certificates. Returns false if there is none, or if one is malformed. */
 static bool read_certs(BIO *bio, STACK_OF(X509) * certs) {
-    X509 *cert = PEM_read_bio_X509_AUX(bio, NULL, no_passphrase, NULL);
+    X509 *cert = PEM_read_bio_X509_AUX(bio, NULL, tls_pem_no_passphrase, NULL);
     unsigned long reason;
 
-    for (; cert != NULL; cert = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL)) {
+    for (; cert != NULL; cert = PEM_read_bio_X509(bio, NULL, tls_pem_no_passphrase, NULL)) {
         if (sk_X509_push(certs, cert) == 0) {
             X509_free(cert);
             return false;

@@ -19,6 +19,11 @@
  * characters. */
 MUSTCHECK bool tls_region_is_valid(const char *region, size_t len);
 
+/* Every call of a PEM_read function needs this callback, also for a certificate. Without it, a text
+ * with the header "Proc-Type: 4,ENCRYPTED" makes OpenSSL wait for a passphrase from the terminal.
+ */
+int tls_pem_no_passphrase(char *out, int size, int writing, void *arg);
+
 /* ERR_CRYPTO with "<what> <path>" and OpenSSL's reason. Empties OpenSSL's queue of errors. */
 enum errc tls_pem_failed(struct err *err, const char *what, const char *path);
 

@@ -111,7 +111,8 @@ void tls_renewal_fini(struct tls_renewal *renewal) {
 enum errc tls_renewal_verify(const char *ca_path, const char *certificate, const char *request,
                              const char *proof, struct tls_facts *ret, struct err *err) {
     AUTO(free_bio) BIO *text = BIO_new_mem_buf(certificate, -1);
-    AUTO(free_cert) X509 *cert = text != NULL ? PEM_read_bio_X509(text, NULL, NULL, NULL) : NULL;
+    AUTO(free_cert)
+    X509 *cert = text != NULL ? PEM_read_bio_X509(text, NULL, tls_pem_no_passphrase, NULL) : NULL;
 
     ERR_clear_error();
     *ret = (struct tls_facts){.is_own = false};

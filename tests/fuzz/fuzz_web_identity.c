@@ -1,7 +1,6 @@
-/* What comes from identity providers, or says so: a token that nobody signed is believed by nobody,
- * a key set is refused or verifies no arbitrary bytes, and claims are refused or say what a session
- * can have. An input of two lines is also the header and the claims of a token that a trusted
- * provider has signed. */
+/* Fuzzes the texts of identity providers. An unsigned token is refused, a key set verifies no
+ * arbitrary bytes, and accepted claims fit a session. An input of two lines is also the header and
+ * the claims of a token that a trusted provider has signed. */
 #include "api/access/web_identity.h"
 #include "api/access/web_keys.h"
 #include "api/operations/op.h"

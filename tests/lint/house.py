@@ -189,6 +189,9 @@ def check_banned():
     yield from find_own_program()
     yield from find_direct_printing()
     yield from find_unguarded_json()
+    for path in (path for path in sources() if not str(path).startswith(("tests/", "bench/"))):
+        if re.search(r"PEM_read\w+\([^;]*NULL, NULL\)", read(path)):
+            yield f"{path}: PEM_read without a callback may wait for a passphrase from the terminal: pass tls_pem_no_passphrase"
     pattern = re.compile(r"(?<![\w.>])(" + "|".join(BANNED) + r")\s*\(")
     for path in sources():
         for number, line in enumerate(strip(read(path)).split("\n"), 1):
