@@ -96,7 +96,7 @@ static enum errc check_listing(struct task *task) {
 }
 
 const struct op op_admin_list_known_nodes = {
-    ADMIN_OP(READ, "ListKnownNodes", "POST " KNOWN_NODES_PATH, VIA_SOCKET | FOR_PEERS),
+    ADMIN_OP(READ, "ListKnownNodes", "POST /v1/nodes/known", VIA_SOCKET | FOR_PEERS),
     .summary = "List the region's members with their certificates, and its removed nodes. At the "
                "socket, the list covers the peers too",
     .in = &op_nothing_shape,
@@ -286,6 +286,7 @@ static enum errc exchange_authority(struct task *task) {
         code = follow(task, work);
         CHECK(pthread_mutex_unlock(&board->file_lock) == 0);
     }
+    task->record.is_skipped = task->record.is_skipped && code == OK;
     /* A node passes on only what it has accepted, because the next nodes rely on its checks. */
     return code != OK ? code
            : work->objection[0] != '\0'

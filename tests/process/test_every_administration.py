@@ -29,13 +29,13 @@ EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 
 # These changes are refused in the test's regions, with this message. The refusal must be recorded like a success.
 REFUSED = {"InjectFault": "not run by redoubt dev", "RestoreGroupConflict": "keeps no conflict", "DiscardGroupConflict": "keeps no conflict",
-           "InstallCertificate": "has no TLS"}
+           "InstallCertificate": "has no TLS", "ExchangeAuthority": "order", "ReplaceKeys": "No theft is on record"}
 # These changes are refused to every signed request.
 SOCKET_ONLY = {"AddRegion": "refused for all signed requests"}
 # These changes run after the others and in this order, because they disturb the region or remove what others need.
 LAST = ("DeleteFailoverGroup", "PromoteRegion", "RemoveRegion", "TransferLeadership", "RemoveNode", "SealNode", "UnsealNode")
 # These paths of the socket have neither an operation nor an event, and change nothing by themselves.
-SOCKET_READS = ("/v1/certificates/check",
+SOCKET_READS = ("/v1/certificates/check", "/v1/nodes/known", "/v1/rekey/exposed",
                 "/v1/invitations/list", "/v1/faults", "/v1/dev/replication", "/v1/dev/due-work", "/v1/backup/identities/list",
                 "/v1/backup/items/list")
 
@@ -143,6 +143,7 @@ class Deployment:
                    "CreateFailoverGroup": {"prefix": "grouped/"},
                    "UpdateFailoverGroup": {"keys": f"{self.region}=alias/a,{self.other}=alias/b"},
                    "FailoverGroup": {"region": self.region, "how": "accept-data-loss"},
+                   "ExchangeAuthority": {"document": "{}"}, "ReplaceKeys": {"how": "accept"},
                    "PromoteRegion": {"force": True},
                    "RunRotation": {"account": ACCOUNT},
                    "UnsealNode": {"typed": self.root_key.read_text().split()[-1]}}
