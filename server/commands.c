@@ -158,8 +158,8 @@ static void print_overview(FILE *out) {
             continue;
         }
         if (strcmp(section, at->section) != 0) {
+            print(out, "%s%s:\n", section[0] != '\0' ? "\n" : "", at->section);
             section = at->section;
-            print(out, "\n%s:\n", section);
         }
         help_print_item(out, at->word, FAMILY_COLUMN, family_summary(at));
     }

@@ -312,7 +312,9 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
     out_member(cli, "failed_replications", json_integer((json_int_t)ties.links));
     out_member(cli, "read_only_replicas", json_integer((json_int_t)ties.replicas));
     cli_sentence(cli, "{region} is no longer a peer of {here}.", NULL);
-    print(cli_notes(cli), "If its machines are in other hands: redoubt rekey stolen %s\n", region);
+    if (!arg_on(cli, "json")) {
+        print(stderr, "If its machines are in other hands: redoubt rekey stolen %s\n", region);
+    }
     if (ties.links > 0) {
         print(cli_notes(cli), "The replication of %s to %s now has the status Failed.\n",
               count_text(many, ties.links, "secret", "secrets"), region);

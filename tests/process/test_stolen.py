@@ -345,7 +345,7 @@ def test_a_removed_region_has_the_authority(machines):
     forged = loot.forge(west.folder, europe.folder / "node.crt", west.folder / "forged.pem")
     eventually(lambda: attempt(east, "rekey", "authority", "--dry-run").returncode == 0, 60, 1)
     burn(west)
-    advised = re.search(r"redoubt (rekey .*)", east.run("region", "remove", WEST, "--force").stdout)[1]
+    advised = re.search(r"redoubt (rekey .*)", east.run("region", "remove", WEST, "--force").stderr)[1]
     assert loot.is_served(loot.connect(east.host, loot.PEERS, forged))
     east.run(*advised.split(), "--clients-ready")
     assert not any(loot.is_served(loot.connect(machine.host, loot.PEERS, forged)) for machine in (east, europe))
