@@ -67,5 +67,5 @@ enum errc view_removed_nodes(const struct view *view, const char *region,
             ret->ids[ret->n++] = list->nodes[i]->id;
         }
     }
-    return code == ERR_CORRUPT ? OK : code;
+    return code;
 }

@@ -29,8 +29,6 @@ struct removed_nodes {
     size_t n;
 };
 
-/* A damaged list counts as empty. The read has marked the store as damaged, and the node must be
- * able to start in order to rebuild itself. */
 MUSTCHECK enum errc view_removed_nodes(const struct view *view, const char *region,
                                        struct removed_nodes *ret);
 

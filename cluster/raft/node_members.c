@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "cluster/raft/transport/member.h"
+#include "storage/engine/damage.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -92,6 +93,10 @@ void node_read_peers(struct node *node) {
     code = code == OK ? view_removed_nodes(view, node->region, &node->removed) : code;
     view_free(view);
     if (code != OK) {
+        struct err cause;
+
+        (void)err_set(&cause, code, "cannot read the peers and the removed nodes");
+        engine_note_damage(node->options.engine, DAMAGE_FATAL, &cause);
         node_die("peers", code); /* a region that was removed must not go on as a peer here */
     }
 }
