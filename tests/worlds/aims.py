@@ -225,3 +225,17 @@ def lose_the_home_after_a_deletion(world, primary, second, third):
     world.nemesis.kill(home)
     rest(world, 10, 12)
     world.check()
+
+
+@aim("", seed=82913, is_installed=False, faults=["restore", "isolate"])
+def restore_a_member_alone(world, primary, second, third):
+    """The first region has created the reader, so its backup has the reader at the moment before the reader's secret."""
+    restored = world.deployment.members[0]
+    rest(world, 3, 4)
+    world.nemesis.restore(restored, world.before_secrets - 0.002)
+    nodes = set(world.deployment.nodes_of(restored))
+    others = set(world.deployment.machines) - nodes
+    cuts = {pair for node in nodes for other in others for pair in ((node, other), (other, node))}
+    world.nemesis.begin(Fault("isolate", f"isolate {restored} both ways", nodes=nodes, cuts=cuts))
+    world.nemesis.end_all(lambda fault: fault.kind == "restore")
+    rest(world, 15, 16)
