@@ -1,9 +1,11 @@
 """`redoubt rekey` (docs/stolen.md), on the machines of test_setup.py. loot.py plays the thief."""
 import contextlib
+import hashlib
 import json
 import re
 import shutil
 import signal
+import ssl
 import subprocess
 import threading
 import time
@@ -182,6 +184,9 @@ def test_nothing_from_the_copy_works_afterwards(machines, has_witness):
 
     # The deployment grows again, starts again, and survives the loss of its first site.
     burn(owner.east1)
+    if has_witness:  # it knows only the node that has invited it
+        authority = ssl.PEM_cert_to_DER_cert((owner.witness / "authority-api.crt").read_text().partition("\n")[2])
+        owner.europe.run("region", "add", EAST, "--address", f"{owner.east2.host}:7500", "--ca-sha256", hashlib.sha256(authority).hexdigest())
     new = owner.spares[0]
     new.join(*owner.at.invite(new.host))
     new.start()
