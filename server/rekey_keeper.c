@@ -13,7 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The rotation of a group's or a multi-Region key takes several rounds of its job. */
+/* After a theft, the jobs that rotate KMS keys are woken repeatedly for this long. A key that
+ * several regions share needs more than one run of its job. */
 enum { HURRY_MS = 30 * 1000 };
 
 void rekey_keeper_follow_incident(struct parts *parts) {

@@ -8,7 +8,7 @@
 #include "storage/view.h"
 
 enum {
-    /* A list has the members, and at least as many removed nodes as a region can have members. */
+    /* The list has room for a full region, and for as many removed nodes again. */
     KNOWN_NODES_MAX = 2 * LIMIT_PEERS,
     KNOWN_CERTIFICATE_MAX = 4096,
 };

@@ -172,7 +172,8 @@ static enum errc note_now(struct task *task, struct iam_change *change) {
 
 /* --- the keys --- */
 
-/* A pending key is always replaced, because a member may have got it without its secret. */
+/* An interrupted run may have left a pending key. That key is replaced instead of used, because a
+ * site that has copied it from a witness lacks its secret. */
 static enum errc add_witness_key(struct task *task, struct iam_change *change) {
     Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT, *former = NULL;
     Redoubt__WitnessKey key = REDOUBT__WITNESS_KEY__INIT;

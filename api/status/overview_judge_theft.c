@@ -134,7 +134,8 @@ static void judge_values(struct judge *judge, const struct exposure_report *repo
     RUN(judge, HERE, "If the remaining values may stay", "rekey accept");
 }
 
-/* Returns the region with the newest record, and prefers the one that has produced the overview. */
+/* Returns the region whose report of the theft is shown. That is the local region, unless it has
+ * not counted yet and another region reports a theft. */
 static const struct overview_region *find_best(const struct overview *overview) {
     const struct overview_region *best = judge_find_region(overview, overview->region);
 

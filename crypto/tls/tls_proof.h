@@ -1,5 +1,6 @@
-/* Signs a text with the key of a certificate, and identifies certificates outside a handshake. A
- * *word* is a certificate in base64, as in tls_authorities.h. Any thread may call these functions.
+/* Creates and verifies signatures with the keys of certificates, and checks which node a
+ * certificate belongs to. A *word* is a certificate in base64, as in tls_authorities.h. Any thread
+ * may call these functions.
  */
 #ifndef CRYPTO_TLS_TLS_PROOF_H
 #define CRYPTO_TLS_TLS_PROOF_H

@@ -54,7 +54,8 @@ static void derive(const struct secret *key, uint64_t id, uint8_t block, uint8_t
     digest_hmac(key->data, key->len, input, sizeof(input), out);
 }
 
-/* Returns false after the last key, or after an error. */
+/* Adds the next key for witnesses to the seal. Returns false if no further key can follow, or if an
+ * error has set seal->code. */
 static bool add_key(struct witness_seal *seal, const struct view *view, struct keyring *keyring,
                     uint64_t id) {
     AUTO(directory_entry_release) Redoubt__DirectoryEntry *entry = NULL;

@@ -161,7 +161,8 @@ static enum errc replace_authority(struct rekey_run *run, struct err *err) {
 
 /* --- the values --- */
 
-/* Returns a finding that lets the thief read new values, or that hides whether one does. */
+/* Returns a problem that must be cured before the rotations begin, or NULL. A node that is down or
+ * unchecked counts too, because it may still accept a stolen key. */
 static const struct overview_problem *find_open_step(const struct overview *overview) {
     static const enum problem_kind kinds[] = {
         PROBLEM_REKEY_UNFINISHED, PROBLEM_CREDENTIALS_EXPOSED, PROBLEM_ACCESS_KEYS_EXPOSED,

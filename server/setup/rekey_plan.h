@@ -35,7 +35,8 @@ bool rekey_plan_knows_nodes_of(const struct rekey_plan *plan, const char *region
 /* Pins the certificates on record. Fails with ERR_UNAVAILABLE if a node has none. */
 MUSTCHECK enum errc rekey_plan_pin(const struct server *server, struct rekey_plan *plan,
                                    struct err *err);
-/* Prints the pinned nodes, with the time since which each has had its certificate. */
+/* Prints the nodes that will get the new authority, and when each one's certificate was first seen.
+ */
 void rekey_plan_print(struct cli *cli, const struct rekey_plan *plan);
 /* Creates the authority, leaves its key in the data folder, and signs the order. */
 MUSTCHECK enum errc rekey_plan_sign(const struct config *config, struct rekey_plan *plan,
