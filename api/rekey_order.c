@@ -41,6 +41,7 @@ static const struct json_member progress_members[] = {
     {"region", MEMBER_TEXT, AT(region)},
     {"node", MEMBER_ID, AT(node)},
     {"serves_clients", MEMBER_FLAG, AT(serves_clients)},
+    {"stale_files", MEMBER_FLAG, AT(has_stale_files)},
     {"obstacle", MEMBER_TEXT, AT(obstacle)},
 };
 const struct json_struct rekey_progress_json = JSON_STRUCT(progress_members);

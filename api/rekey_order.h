@@ -12,18 +12,22 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#define AUTHORITY_KEY_PATH  "/v1/rekey/authority-key"
+#define AUTHORITY_KEY_PATH   "/v1/rekey/authority-key"
 
 /* The following files are in the data folder. */
-#define REKEY_ORDER_FILE    "rekey.json"
-#define REKEY_PEERS_FILE    "authority.crt"     /* it takes the place of [peer] ca */
-#define REKEY_CLIENTS_FILE  "authority-api.crt" /* the authorities of the API's certificates */
-#define REKEY_KEY_FILE      "authority.key"     /* it takes the place of [peer] ca_key */
-#define REKEY_NEXT_KEY_FILE "authority.key.next"
+#define REKEY_ORDER_FILE     "rekey.json"
+#define REKEY_PEERS_FILE     "authority.crt"     /* it takes the place of [peer] ca */
+#define REKEY_CLIENTS_FILE   "authority-api.crt" /* the authorities of the API's certificates */
+#define REKEY_KEY_FILE       "authority.key"     /* it takes the place of [peer] ca_key */
+#define REKEY_NEXT_KEY_FILE  "authority.key.next"
 
-#define REKEY_ORDER_LABEL   "Redoubt new authority\n"
-#define REKEY_STAGE_LABEL   "Redoubt stage of a new authority\n"
-#define REKEY_KEY_LABEL     "Redoubt request for a new authority's key\n"
+#define REKEY_ORDER_LABEL    "Redoubt new authority\n"
+#define REKEY_STAGE_LABEL    "Redoubt stage of a new authority\n"
+#define REKEY_KEY_LABEL      "Redoubt request for a new authority's key\n"
+
+/* These objections to an order end by themselves, when the lists of known nodes are current. */
+#define REKEY_UNKNOWN_SIGNER "it does not know the key that has signed the order"
+#define REKEY_NOT_ON_RECORD  "its certificate is not the one on record"
 
 /* Nodes exchange and store these numbers. */
 enum rekey_stage {
@@ -85,6 +89,7 @@ struct rekey_progress {
     char region[LIMIT_REGION_NAME + 1];
     uint64_t node;            /* `region` and `node` name the order's signer */
     bool serves_clients;      /* the API has a certificate of the deployment's authority */
+    bool has_stale_files;     /* the node's configured files are from the former authority */
     char obstacle[REKEY_WHY]; /* why the node cannot take part in an exchange, or "" */
 };
 

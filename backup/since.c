@@ -6,6 +6,7 @@
 #include "state/commands/command.h"
 #include "state/commands/envelope.h"
 #include "storage/directory.h"
+#include "storage/incident.h"
 #include "storage/sign_outs.h"
 
 #include <stdio.h>
@@ -28,6 +29,7 @@ struct note {
     bool is_active;                   /* false for a disabled access key */
     bool is_new;                      /* the change created a KMS key */
     bool is_withdrawn;                /* see struct since_item */
+    int64_t keys_ms;                  /* set for the record of a theft; see struct incident */
     uint8_t permissions[PERMISSIONS]; /* a digest of the item's permissions */
 };
 
@@ -171,6 +173,8 @@ static struct note note_of(const Redoubt__DirectoryEntry *entry) {
         add_policy(digest, entry->policy);
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_SETTINGS) {
         add_message(digest, &entry->settings->base);
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_INCIDENT) {
+        note.keys_ms = entry->incident->keys_ms;
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE) {
         digest_stream_add(digest, entry->machine->id, strlen(entry->machine->id));
         digest_stream_add(digest, &entry->machine->enrolled_ms,
@@ -365,10 +369,12 @@ static enum since_kind judge_entry(const struct view *view, const struct note *n
     enum since_kind judged = SINCE_KINDS;
     struct note was;
 
+    if (kind == DIRECTORY_INCIDENT) {
+        return note->keys_ms > incident_keys_ms(view) ? SINCE_REKEYED : SINCE_KINDS;
+    }
     if (kind == DIRECTORY_ACCOUNT || kind == DIRECTORY_GROUP_ID ||
         kind == DIRECTORY_INSTANCE_PROFILE || kind == DIRECTORY_WITNESS_KEY ||
-        kind == DIRECTORY_INCIDENT || view_directory_entry(view, note->name, &entry) != OK ||
-        entry == NULL) {
+        view_directory_entry(view, note->name, &entry) != OK || entry == NULL) {
         return SINCE_KINDS;
     }
     was = note_of(entry);

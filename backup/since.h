@@ -18,6 +18,7 @@ enum since_kind {
     SINCE_KEY_DELETED, /* a deleted KMS key exists again */
     SINCE_KEY_MADE,    /* a new KMS key is lost, with everything that it encrypted */
     SINCE_ROTATED,     /* a rotated secret has an outdated password */
+    SINCE_REKEYED,     /* the keys that `redoubt rekey` has replaced are in use again */
     SINCE_KINDS
 };
 

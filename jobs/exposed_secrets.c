@@ -105,11 +105,11 @@ void exposed_secrets_job(struct job *job, void *arg) {
 
     while (job_sleep(job, TICK_MS)) {
         struct view *view = view_new(scan.service->engine);
-        struct incident incident = {.is_open = false};
+        struct incident incident = {.is_there = false};
         const bool is_read = view != NULL && view_incident(view, &incident) == OK;
 
         view_free(view);
-        if (is_read && incident.is_open && incident.rotate_ms != 0 &&
+        if (is_read && !incident.is_accepted && incident.rotate_ms != 0 &&
             world_wall_ms(scan.service->world) < incident.rotate_ms + REQUEST_MS &&
             (incident.rotate_ms != scan.rotate_ms || job_now_ms(job) >= rescan_ms)) {
             scan.rotate_ms = incident.rotate_ms;

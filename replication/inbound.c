@@ -89,36 +89,39 @@ static enum errc check_head(const struct work *work, const char *peer_region, st
     return OK;
 }
 
-/* Where the sender's nodes are stands beside what administrators say of that region. What the state
- * has no room for is not worth losing the batch. */
-static enum errc take_addresses(struct work *work, struct err *err) {
+/* The state may have no room for another peer. That is no reason to lose a batch. */
+enum errc inbound_learn_addresses(const struct view *view, char *region, char *addresses,
+                                  struct proposal **ret) {
     Redoubt__PeerSet command = REDOUBT__PEER_SET__INIT;
     Redoubt__Peer given = REDOUBT__PEER__INIT;
     Redoubt__Peer *known = NULL;
+    struct err unused;
     size_t n = 0;
-    bool is_news;
-    enum errc code = view_peer(work->view, work->wire->from_region, &known);
+
+    *ret = NULL;
+    if (peer_addresses_check(region, addresses, &unused) != OK) {
+        return OK;
+    }
+    enum errc code = view_peer(view, region, &known);
 
     if (code == OK && known == NULL) {
-        code = view_count_peers(work->view, &n);
+        code = view_count_peers(view, &n);
     }
-    is_news = known == NULL
-                  ? n < LIMIT_PEERS
-                  : !known->removed && (known->learned == NULL ||
-                                        strcmp(known->learned, work->wire->addresses) != 0);
+    const bool is_news =
+        known == NULL
+            ? n < LIMIT_PEERS
+            : !known->removed && (known->learned == NULL || strcmp(known->learned, addresses) != 0);
+
     redoubt__peer__free_unpacked(known, NULL);
-    if (code != OK) {
-        return err_default(err, code);
+    if (code != OK || !is_news) {
+        return code;
     }
-    if (is_news) {
-        LOG_INFO("peers.learned", F_STR("region", work->wire->from_region),
-                 F_STR("addresses", work->wire->addresses));
-        given.name = work->wire->from_region;
-        given.learned = work->wire->addresses;
-        command.peer = &given;
-        work->prerequisite = proposal_new(COMMAND_PEER_SET, &command.base);
-    }
-    return !is_news || work->prerequisite != NULL ? OK : err_default(err, ERR_NO_MEMORY);
+    LOG_INFO("peers.learned", F_STR("region", region), F_STR("addresses", addresses));
+    given.name = region;
+    given.learned = addresses;
+    command.peer = &given;
+    *ret = proposal_new(COMMAND_PEER_SET, &command.base);
+    return *ret != NULL ? OK : ERR_NO_MEMORY;
 }
 
 /* ---- Dropping what is not ours to store ---- */
@@ -550,7 +553,6 @@ static enum errc open_witness_batch(struct work *work, struct err *err) {
 static enum errc prepare(struct work *work, const char *peer_region, const uint8_t *data,
                          size_t len, struct proposal **ret, struct err *err) {
     enum errc code = wire_read_batch(&work->memory, data, len, &work->wire);
-    struct err unused;
     uint32_t level;
     unsigned region_level = 0;
 
@@ -586,9 +588,9 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
     work->takes_parts = level >= WIRE_LEVEL_OF_PARTS;
     if (work->wire->group != NULL && region_level >= LEVEL_OF_GROUPS) {
         code = take_group(work, region_level, err);
-    } else if (level >= WIRE_LEVEL && work->wire->addresses != NULL &&
-               peer_addresses_check(peer_region, work->wire->addresses, &unused) == OK) {
-        code = take_addresses(work, err);
+    } else if (level >= WIRE_LEVEL && work->wire->addresses != NULL) {
+        code = inbound_learn_addresses(work->view, work->wire->from_region, work->wire->addresses,
+                                       &work->prerequisite);
     }
     if (code == OK && work->prerequisite == NULL) {
         code = take_items(work, err);

@@ -13,6 +13,7 @@
 #include "crypto/keyring.h"
 #include "replication/page_order.h"
 #include "storage/engine/engine.h"
+#include "storage/view.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -39,6 +40,10 @@ struct inbound_context {
 MUSTCHECK enum errc inbound_prepare(const struct inbound_context *context, const char *peer_region,
                                     const uint8_t *data, size_t len, struct proposal **ret,
                                     bool *ret_prerequisite, struct err *err);
+/* Creates the proposal that stores the addresses which a peer reports of its own nodes. They are
+ * kept beside those that administrators have given. *ret is NULL if they are known or invalid. */
+MUSTCHECK enum errc inbound_learn_addresses(const struct view *view, char *region, char *addresses,
+                                            struct proposal **ret);
 /* The answer to the sender, from the result of the batch's proposal. Appends. */
 MUSTCHECK enum errc inbound_answer(const struct inbound_context *context,
                                    const Redoubt__Result *result, struct buf *out);

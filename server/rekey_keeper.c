@@ -170,6 +170,7 @@ void rekey_keeper_publish(struct parts *parts) {
         progress.stage = has_refused(METRIC_CERTIFICATE_PEER) ? 0
                          : is_renewing                        ? REKEY_TRUST
                                                               : stage;
+        progress.has_stale_files = stage == REKEY_DONE && renewed_files_are_needed(config);
         progress.node = order->node;
         memcpy(progress.region, order->region, sizeof(progress.region));
     }

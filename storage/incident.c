@@ -6,7 +6,8 @@
 #include <string.h>
 
 static void copy_record(const Redoubt__Incident *record, struct incident *ret) {
-    *ret = (struct incident){.is_open = !record->is_accepted,
+    *ret = (struct incident){.is_there = true,
+                             .is_accepted = record->is_accepted,
                              .started_ms = record->started_ms,
                              .closed_ms = record->closed_ms,
                              .keys_ms = record->keys_ms,
@@ -29,7 +30,7 @@ enum errc view_incident(const struct view *view, struct incident *ret) {
     CHECK(directory_name(&name, DIRECTORY_INCIDENT, "", INCIDENT_ID));
     const enum errc code = view_directory_entry(view, name.text, &entry);
 
-    *ret = (struct incident){.is_open = false};
+    *ret = (struct incident){.is_there = false};
     if (entry != NULL) {
         copy_record(entry->incident, ret);
     }
@@ -44,11 +45,11 @@ int64_t incident_keys_ms(const struct view *view) {
 }
 
 bool incident_exposes_access_key(const struct incident *incident, const Redoubt__AccessKey *key) {
-    return incident->is_open && key->active && key->created_ms < incident->closed_ms;
+    return incident->is_there && key->active && key->created_ms < incident->closed_ms;
 }
 
 bool incident_exposes_machine(const struct incident *incident, const Redoubt__Machine *machine) {
-    return incident->is_open && machine->invited_ms < incident->closed_ms &&
+    return incident->is_there && machine->invited_ms < incident->closed_ms &&
            machine->authority_ms < incident->closed_ms;
 }
 
@@ -59,7 +60,7 @@ static bool is_old(const struct incident *incident, const Redoubt__Version *vers
 /* A new version that repeats an old value is exposed too. */
 bool incident_exposes_version(const struct incident *incident, const Redoubt__Secret *secret,
                               const Redoubt__Version *version) {
-    if (!incident->is_open || version == NULL || !version->has_kind) {
+    if (!incident->is_there || version == NULL || !version->has_kind) {
         return false;
     }
     for (size_t i = 0; i < secret->n_versions; i++) {

@@ -10,7 +10,7 @@ enum { INCIDENT_NAMES = 512, INCIDENT_CREDENTIALS = 256 };
 
 /* A copy of the record Incident, which storage/directory.proto explains. */
 struct incident {
-    bool is_open; /* there is a record, and nobody has accepted what remains */
+    bool is_there, is_accepted;
     int64_t started_ms, closed_ms, keys_ms, safe_ms, rotate_ms;
     char stolen[INCIDENT_NAMES], regions[INCIDENT_NAMES];
     uint64_t credentials[INCIDENT_CREDENTIALS];

@@ -133,7 +133,7 @@ static const char *check_signer(struct task *task, const struct rekey_message *m
 
     if (signer == NULL || !tls_proof_is_valid(signer->certificate, REKEY_ORDER_LABEL, message->text,
                                               message->node_proof)) {
-        return "it does not know the key that has signed the order";
+        return REKEY_UNKNOWN_SIGNER;
     }
     if (task->via != VIA_PEER) {
         return "";
@@ -163,7 +163,7 @@ static const char *find_objection(struct task *task, const struct rekey_message 
         return refusal[0] != '\0' ? refusal : arena_strdup(task->arena, progress.obstacle);
     }
     if (certificate[0] == '\0' || strstr(order->pins, certificate) == NULL) {
-        return "its certificate is not the one on record";
+        return REKEY_NOT_ON_RECORD;
     }
     peer_names_read(task->service, &peers);
     for (size_t i = 0; i < peers.n; i++) {

@@ -105,10 +105,10 @@ static enum errc check_no_exchange(struct task *task) {
 
 /* With a stolen access key and root key, a thief could join and copy all new keys. */
 static enum errc check_no_theft(struct task *task) {
-    struct incident incident = {.is_open = false};
+    struct incident incident = {.is_there = false};
     const enum errc code = task->signer != NULL ? view_incident(task->view, &incident) : OK;
 
-    return incident.is_open && incident.safe_ms == 0
+    return incident.is_there && incident.safe_ms == 0
                ? err_set(task->err, ERR_ACCESS_DENIED,
                          "A thief may have the caller's access key. Until `redoubt rekey secrets` "
                          "has run, create join tokens on a node.")

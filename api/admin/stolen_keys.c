@@ -123,7 +123,7 @@ static enum errc open_record(struct task *task, struct iam_change *change) {
         task->record.is_skipped = code == OK;
         return code;
     }
-    const bool is_over = record->is_accepted || record->safe_ms != 0;
+    const bool is_over = record->safe_ms != 0;
 
     while (n < INCIDENT_CREDENTIALS && tls_hosts_next(&rest, &word, &len)) {
         const char *mark = arena_strndup(task->arena, word, len);
@@ -140,9 +140,8 @@ static enum errc open_record(struct task *task, struct iam_change *change) {
     return task->arena->failed ? ERR_NO_MEMORY : propose(task, change, task_done);
 }
 
-/* These steps only note a time or a decision, which the regions then act on. */
-static enum errc note_step(struct task *task) {
-    const char *how = ((const struct in *)task->in)->how;
+/* Every region acts on this note, and on the next one, when it has copied the record. */
+static enum errc note_new_keys(struct task *task) {
     struct iam_change *change = iam_change_new(task->context);
     uint8_t *salt = arena_alloc(task->arena, KEYRING_SALT);
     const int64_t now_ms = task->context->now_ms;
@@ -153,21 +152,48 @@ static enum errc note_step(struct task *task) {
     if (code != OK) {
         return code;
     }
-    if (strcmp(how, "keys") == 0) {
-        world_random(task->service->world, salt, KEYRING_SALT);
-        FIELD_SET(record, token_salt, ((ProtobufCBinaryData){KEYRING_SALT, salt}));
-        FIELD_SET(record, keys_ms, now_ms > record->closed_ms ? now_ms : record->closed_ms);
-    } else if (strcmp(how, "rotate") == 0) {
-        FIELD_SET(record, safe_ms, record->safe_ms != 0 ? record->safe_ms : now_ms);
-        FIELD_SET(record, rotate_ms, now_ms);
-    } else {
-        FIELD_SET(record, is_accepted, true);
-    }
+    world_random(task->service->world, salt, KEYRING_SALT);
+    FIELD_SET(record, token_salt, ((ProtobufCBinaryData){KEYRING_SALT, salt}));
+    FIELD_SET(record, keys_ms, now_ms > record->closed_ms ? now_ms : record->closed_ms);
     return propose(task, change, task_done);
 }
 
-static enum errc note_now(struct task *task, struct iam_change *change) {
-    return note_step(task);
+static enum errc request_rotations(struct task *task, struct iam_change *change) {
+    Redoubt__Incident *record = NULL;
+    const enum errc code = edit_record(task, change, false, &record);
+
+    if (code != OK) {
+        return code;
+    }
+    FIELD_SET(record, safe_ms, record->safe_ms != 0 ? record->safe_ms : task->context->now_ms);
+    FIELD_SET(record, rotate_ms, task->context->now_ms);
+    record->has_is_accepted = false;
+    return propose(task, change, task_done);
+}
+
+/* Before the rotations are requested, the thief may still have sessions. */
+static enum errc set_accepted(struct task *task, struct iam_change *change, bool is_accepted) {
+    Redoubt__Incident *record = NULL;
+    const enum errc code = edit_record(task, change, false, &record);
+
+    if (code != OK) {
+        return code;
+    }
+    if (record->safe_ms == 0) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "The thief may still have keys or sessions. Follow `redoubt status` until "
+                       "`redoubt rekey secrets` has run.");
+    }
+    FIELD_SET(record, is_accepted, is_accepted);
+    return propose(task, change, task_done);
+}
+
+static enum errc accept_values(struct task *task, struct iam_change *change) {
+    return set_accepted(task, change, true);
+}
+
+static enum errc undo_acceptance(struct task *task, struct iam_change *change) {
+    return set_accepted(task, change, false);
 }
 
 /* --- the keys --- */
@@ -253,7 +279,8 @@ static bool add_to_batch(void *arg, const char *name, const Redoubt__DirectoryEn
 /* A machine keeps working with the certificate on record. Without one, a new key would lock it out,
  * so it stays exposed, unless it has no valid certificate anyway. */
 static enum errc renew_machine(struct task *task, struct iam_change *change,
-                               const Redoubt__Machine *seen, bool *has_changed) {
+                               const Redoubt__DirectoryEntry *listed, bool *has_changed) {
+    const Redoubt__Machine *seen = listed->machine;
     const int64_t now_ms = task->context->now_ms;
     Redoubt__DirectoryEntry *entry = NULL;
 
@@ -275,14 +302,15 @@ static enum errc renew_machine(struct task *task, struct iam_change *change,
 
 /* A restore recognizes the deployment's own settings by this fingerprint (stored_settings.h). */
 static enum errc stamp_settings(struct task *task, struct iam_change *change,
-                                const Redoubt__Settings *seen, bool *has_changed) {
+                                const Redoubt__DirectoryEntry *listed, bool *has_changed) {
     char *fingerprint = arena_alloc(task->arena, 2 * DIGEST_SIZE + 1);
     Redoubt__DirectoryEntry *entry = NULL;
     enum errc code = fingerprint != NULL
                          ? tls_fingerprint(task->service->peer_ca, fingerprint, task->err)
                          : ERR_NO_MEMORY;
 
-    code = code == OK ? iam_read(task->context, change, DIRECTORY_SETTINGS, seen->scope, &entry)
+    code = code == OK ? iam_read(task->context, change, DIRECTORY_SETTINGS, listed->settings->scope,
+                                 &entry)
                       : code;
     if (code == OK && entry != NULL) {
         entry->settings->authority = fingerprint;
@@ -292,11 +320,13 @@ static enum errc stamp_settings(struct task *task, struct iam_change *change,
     return code;
 }
 
-/* Changes one page of the machines or of the settings. */
-static enum errc change_page(struct task *task, struct iam_change *change) {
+typedef enum errc entry_fn(struct task *task, struct iam_change *change,
+                           const Redoubt__DirectoryEntry *seen, bool *has_changed);
+
+/* Changes one page of the entries whose names begin with `prefix`. */
+static enum errc change_page(struct task *task, struct iam_change *change, const char *prefix,
+                             entry_fn *each) {
     const struct in *in = task->in;
-    const bool is_machines = strcmp(in->how, "machines") == 0;
-    const char *prefix = is_machines ? "machine/" : "settings/";
     struct batch batch = {.task = task};
     bool has_changed = false;
 
@@ -306,13 +336,19 @@ static enum errc change_page(struct task *task, struct iam_change *change) {
     enum errc code = view_each_directory_entry(task->view, prefix, in->after, add_to_batch, &batch);
 
     for (size_t i = 0; code == OK && i < batch.n; i++) {
-        code = batch.entries[i] == NULL ? ERR_NO_MEMORY
-               : is_machines
-                   ? renew_machine(task, change, batch.entries[i]->machine, &has_changed)
-                   : stamp_settings(task, change, batch.entries[i]->settings, &has_changed);
+        code = batch.entries[i] != NULL ? each(task, change, batch.entries[i], &has_changed)
+                                        : ERR_NO_MEMORY;
     }
     task->record.is_skipped = code == OK && !has_changed;
     return code == OK && has_changed ? propose(task, change, task_done) : code;
+}
+
+static enum errc renew_machines(struct task *task, struct iam_change *change) {
+    return change_page(task, change, "machine/", renew_machine);
+}
+
+static enum errc stamp_all_settings(struct task *task, struct iam_change *change) {
+    return change_page(task, change, "settings/", stamp_settings);
 }
 
 static enum errc replace_session_keys(struct task *task, struct iam_change *change) {
@@ -329,7 +365,7 @@ static enum errc replace_session_keys(struct task *task, struct iam_change *chan
     if (code == OK && proposal == NULL) {
         return err_set(task->err, ERR_UNAVAILABLE, "The home of the identities has moved.");
     }
-    return code == OK ? task_submit(task, proposal, note_step) : code;
+    return code == OK ? task_submit(task, proposal, note_new_keys) : code;
 }
 
 static const struct step {
@@ -339,11 +375,12 @@ static const struct step {
     {"open", open_record},
     {"add-witness-key", add_witness_key},
     {"use-witness-key", use_witness_key},
-    {"machines", change_page},
+    {"machines", renew_machines},
     {"keys", replace_session_keys},
-    {"settings", change_page},
-    {"rotate", note_now},
-    {"accept", note_now},
+    {"settings", stamp_all_settings},
+    {"rotate", request_rotations},
+    {"accept", accept_values},
+    {"undo-accept", undo_acceptance},
 };
 
 static enum errc replace_keys(struct task *task) {
@@ -413,8 +450,16 @@ static enum errc list_exposed(struct task *task) {
     if (after[0] != '\0' && !read_cursor(after, &cursor)) {
         return admin_bad_cursor(task);
     }
-    enum errc code = admin_list_new(task, &out->exposed, &part_shape, PAGE_ROWS);
+    struct incident incident;
+    enum errc code = view_incident(task->view, &incident);
 
+    if (code == OK && !incident.is_there) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "No theft is on record in %s. If one was reported in another region, "
+                       "`redoubt status` says why the record has not arrived.",
+                       task->service->region);
+    }
+    code = code == OK ? admin_list_new(task, &out->exposed, &part_shape, PAGE_ROWS) : code;
     code = code == OK ? exposure_scan(task->service, task->view, &cursor, list_item, task) : code;
     if (cursor.kind < EXPOSED_KINDS) {
         out->next = arena_printf(task->arena, "%u:%s:%s", cursor.kind, cursor.after.account,

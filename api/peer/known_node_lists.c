@@ -5,6 +5,8 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "cluster/raft/transport/member.h"
+#include "crypto/tls/tls_hosts.h"
+#include "replication/inbound.h"
 #include "storage/groups/groups.h"
 
 #include <stdio.h>
@@ -241,6 +243,30 @@ static bool draft_of_report(const struct service *service, const struct known_re
            digest_of(former) != digest_of(&draft->list);
 }
 
+/* Regions learn a peer's addresses from its batches, but a witness gets only sealed messages. */
+static enum errc learn_addresses(struct job *job, const struct service *service,
+                                 const Redoubt__KnownNodes *list) {
+    char addresses[LIMIT_PEER_ADDRESSES + 1] = "";
+    struct view *view = view_new(service->engine);
+    struct proposal *proposal = NULL;
+
+    for (size_t i = 0; i < list->n_nodes; i++) {
+        const char *address = list->nodes[i]->address;
+
+        if (!list->nodes[i]->is_removed && address[0] != '\0') {
+            (void)tls_hosts_append(addresses, sizeof(addresses), address, strlen(address));
+        }
+    }
+    enum errc code = view != NULL
+                         ? inbound_learn_addresses(view, list->region, addresses, &proposal)
+                         : ERR_NO_MEMORY;
+
+    view_free(view);
+    code = code == OK && proposal != NULL ? job_propose(job, proposal) : code;
+    proposal_free(proposal);
+    return code;
+}
+
 void known_nodes_copy(struct job *job, const struct service *service, uint64_t digest) {
     AUTO(known_nodes_release) Redoubt__KnownNodes *former = NULL;
 
@@ -263,7 +289,8 @@ void known_nodes_copy(struct job *job, const struct service *service, uint64_t d
         report.n > 0) {
         draft_init(&draft, job_peer(job));
         FIELD_SET(&draft.list, digest, report.digest);
-        if (draft_of_report(service, &report, former, &draft)) {
+        if (draft_of_report(service, &report, former, &draft) &&
+            (!service->is_witness || learn_addresses(job, service, &draft.list) == OK)) {
             draft_propose(job, &draft);
         }
     }

@@ -474,7 +474,8 @@ static void publish(struct census *census, const struct census_result *result) {
     metric_set(METRIC_SECRETS_UNREPLICATED, (int64_t)result->unreplicated);
     metric_set(METRIC_SECRETS_AT_RISK, (int64_t)result->secrets_at_risk);
     metric_set(METRIC_KEYS_AT_RISK, (int64_t)result->keys_at_risk);
-    metric_set(METRIC_EXPOSED, (int64_t)exposure_total(&result->exposure));
+    metric_set(METRIC_EXPOSED, (int64_t)exposure_total(&result->exposure) +
+                                   exposure_of_credentials(census->service));
     metric_unset(METRIC_DUPLICATE_PRIMARIES);
     for (size_t i = 0; result->has_promoted && i < result->n_peers; i++) {
         metric_set_at(METRIC_DUPLICATE_PRIMARIES,

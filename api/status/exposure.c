@@ -2,8 +2,10 @@
 
 #include "api/peer/primaries_endpoint.h"
 #include "api/request.h"
+#include "cluster/root_key/root_key_manager.h"
 #include "crypto/tls/tls_hosts.h"
 #include "rotation/managed.h"
+#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_role.h"
 #include "storage/groups/owned_keys.h"
@@ -20,6 +22,8 @@ static const struct json_member report_members[] = {
     {"started_ms", MEMBER_POSITIVE, AT(started_ms)},
     {"keys_replaced_ms", MEMBER_POSITIVE, AT(keys_ms)},
     {"safe_ms", MEMBER_POSITIVE, AT(safe_ms)},
+    {"values_accepted", MEMBER_FLAG, AT(is_accepted)},
+    {"root_key_changing", MEMBER_FLAG, AT(is_rewrapping)},
     {"stolen", MEMBER_TEXT, AT(stolen)},
     {"root_keys", MEMBER_COUNT, AT(counts[EXPOSED_ROOT_KEY])},
     {"access_keys", MEMBER_COUNT, AT(counts[EXPOSED_ACCESS_KEY])},
@@ -54,21 +58,37 @@ static bool pass(struct page *page, const char *account, const char *name,
     return !page->is_full;
 }
 
+/* Returns true if some keys are still encrypted under a former root key. */
+static bool is_rewrapping(const struct service *service) {
+    const struct root_key_manager_options options = {.region = service->region,
+                                                     .keyring = service->keyring,
+                                                     .engine = service->engine,
+                                                     .world = service->world};
+    struct root_key_status status = {.behind = 0};
+
+    root_key_look(&options, &status);
+    return status.behind > 0;
+}
+
 /* A site that has replaced the stolen one began after the theft, with a root key of its own. */
 static enum errc scan_root_key(struct page *page) {
+    const struct incident *incident = &page->incident;
     const char *region = page->service->region;
-    const struct exposed item = {.kind = EXPOSED_ROOT_KEY, .account = "", .name = region};
+    struct exposed item = {.kind = EXPOSED_ROOT_KEY, .account = "", .name = region};
     AUTO(root_release) Redoubt__Root *root = NULL;
     AUTO(region_release) Redoubt__Region *record = NULL;
     enum errc code = view_root(page->view, &root);
 
     code = code == OK ? view_region(page->view, &record) : code;
-    if (code == OK && tls_hosts_have(page->incident.regions, region, strlen(region)) &&
-        (root == NULL || root->since_ms < page->incident.started_ms) &&
-        (record == NULL || record->began_ms < page->incident.started_ms)) {
+    if (code != OK || !tls_hosts_have(incident->regions, region, strlen(region)) ||
+        (record != NULL && record->began_ms >= incident->started_ms)) {
+        return code;
+    }
+    item.rotates = root != NULL && root->since_ms >= incident->started_ms;
+    if (!item.rotates || (incident->safe_ms == 0 && is_rewrapping(page->service))) {
         (void)page->each(page->arg, &item);
     }
-    return code;
+    return OK;
 }
 
 static bool visit_entry(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
@@ -95,17 +115,6 @@ static bool visit_key(void *arg, const char *account, const Redoubt__Key *key) {
                 kms_material_ms(key) < page->incident.keys_ms ? &item : NULL);
 }
 
-static const Redoubt__Version *find_labelled(const Redoubt__Secret *secret, const char *label) {
-    for (size_t i = 0; i < secret->n_versions; i++) {
-        for (size_t k = 0; k < secret->versions[i]->n_stages; k++) {
-            if (strcmp(secret->versions[i]->stages[k], label) == 0) {
-                return secret->versions[i];
-            }
-        }
-    }
-    return NULL;
-}
-
 /* Each secret counts in one region. With alternating users, the previous password works too. */
 static bool visit_secret(void *arg, const struct name_place *place, const Redoubt__Secret *secret) {
     struct page *page = arg;
@@ -120,11 +129,12 @@ static bool visit_secret(void *arg, const struct name_place *place, const Redoub
                                  .secret = secret,
                                  .rotates = is_writable && has_function && rotation->enabled &&
                                             secret->type == NULL};
-    const bool is_exposed =
-        (is_writable || is_foreign) && !secret->has_deletion_ms &&
-        (incident_exposes_version(&page->incident, secret, find_labelled(secret, "AWSCURRENT")) ||
-         (has_function && managed_is_alternating(rotation->function_arn) &&
-          incident_exposes_version(&page->incident, secret, find_labelled(secret, "AWSPREVIOUS"))));
+    const bool is_exposed = (is_writable || is_foreign) && !secret->has_deletion_ms &&
+                            (incident_exposes_version(&page->incident, secret,
+                                                      version_labelled(secret, "AWSCURRENT")) ||
+                             (has_function && managed_is_alternating(rotation->function_arn) &&
+                              incident_exposes_version(&page->incident, secret,
+                                                       version_labelled(secret, "AWSPREVIOUS"))));
 
     return pass(page, place->account, place->name, is_exposed ? &item : NULL);
 }
@@ -145,7 +155,9 @@ static enum errc scan_kind(struct page *page) {
                    ? view_each_key(page->view, NULL, "", visit_key, page)
                    : view_each_key_behind(page->view, after.account, after.name, visit_key, page);
     default:
-        return view_each_name(page->view, is_first ? NULL : &after, visit_secret, page);
+        return page->cursor->skips_secrets
+                   ? OK
+                   : view_each_name(page->view, is_first ? NULL : &after, visit_secret, page);
     }
 }
 
@@ -157,13 +169,14 @@ enum errc exposure_scan(const struct service *service, const struct view *view,
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     enum errc code = view_incident(view, &page.incident);
 
-    cursor->kind = page.incident.is_open ? cursor->kind : EXPOSED_KINDS;
+    cursor->kind = page.incident.is_there ? cursor->kind : EXPOSED_KINDS;
     code = code == OK ? view_groups(view, &groups) : code;
     page.groups = groups;
     while (code == OK && cursor->kind < EXPOSED_KINDS && !page.is_full) {
         code = scan_kind(&page);
         if (!page.is_full) {
-            *cursor = (struct exposure_cursor){.kind = cursor->kind + 1};
+            *cursor = (struct exposure_cursor){.kind = cursor->kind + 1,
+                                               .skips_secrets = cursor->skips_secrets};
         }
     }
     return code;
@@ -173,7 +186,8 @@ static bool count_item(void *arg, const struct exposed *item) {
     struct exposure_report *report = arg;
 
     report->counts[item->kind]++;
-    report->rotating += item->rotates;
+    report->rotating += item->kind == EXPOSED_SECRET && item->rotates;
+    report->is_rewrapping = item->kind == EXPOSED_ROOT_KEY ? item->rotates : report->is_rewrapping;
     return true;
 }
 
@@ -183,11 +197,12 @@ enum errc exposure_count(const struct service *service, const struct view *view,
     struct incident incident;
     const enum errc code = view_incident(view, &incident);
 
-    if (incident.is_open && report->closed_ms == 0) {
+    if (incident.is_there && report->closed_ms == 0) {
         report->closed_ms = incident.closed_ms;
         report->started_ms = incident.started_ms;
         report->keys_ms = incident.keys_ms;
         report->safe_ms = incident.safe_ms;
+        report->is_accepted = cursor->skips_secrets = incident.is_accepted;
         memcpy(report->stolen, incident.stolen, sizeof(report->stolen));
     }
     return code == OK ? exposure_scan(service, view, cursor, count_item, report) : code;
@@ -206,11 +221,11 @@ bool exposure_of_credentials(const struct service *service) {
     const struct credentials *credentials = service->credentials;
     struct view *view = view_new(service->engine);
     struct incident incident;
-    const bool is_open = view != NULL && view_incident(view, &incident) == OK && incident.is_open;
+    const bool is_there = view != NULL && view_incident(view, &incident) == OK && incident.is_there;
     uint64_t mark = 0;
 
     view_free(view);
-    for (size_t i = 0; is_open && credentials != NULL && credentials_mark(credentials, i, &mark);
+    for (size_t i = 0; is_there && credentials != NULL && credentials_mark(credentials, i, &mark);
          i++) {
         for (size_t k = 0; k < incident.n_credentials; k++) {
             if (incident.credentials[k] == mark) {

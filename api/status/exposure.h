@@ -25,13 +25,14 @@ struct exposed {
     const char *account, *name;
     const char *user;              /* the owner of an access key; NULL for every other kind */
     const Redoubt__Secret *secret; /* NULL for every other kind */
-    bool rotates;                  /* this region can start a rotation of the secret */
+    bool rotates; /* this region can rotate the secret, or is changing the root key */
 };
 
 /* A scan begins with a zeroed cursor, and has ended when `kind` is EXPOSED_KINDS. */
 struct exposure_cursor {
     unsigned kind;
     struct name_place after;
+    bool skips_secrets;
 };
 
 /* Reads one page, and advances the cursor. The page ends early if `each` returns false. */
@@ -41,8 +42,10 @@ MUSTCHECK enum errc exposure_scan(const struct service *service, const struct vi
 
 /* A leader's part of `redoubt status`. */
 struct exposure_report {
-    int64_t closed_ms; /* the times are those of struct incident, and 0 unless it is open */
+    int64_t closed_ms; /* the times are those of struct incident, and 0 without a record */
     int64_t started_ms, keys_ms, safe_ms;
+    bool is_accepted;   /* the exposed secrets are not counted */
+    bool is_rewrapping; /* the root key has changed, but some keys are still under the former one */
     char stolen[INCIDENT_NAMES];
     uint64_t counts[EXPOSED_KINDS];
     uint64_t rotating; /* the exposed secrets that `redoubt rekey secrets` can rotate */

@@ -58,8 +58,9 @@ static bool judge_credentials(struct judge *judge) {
                "account's root.",
                count_text(many, n, "node accepts", "nodes accept"));
         ADVISE(judge, REPLACE_CREDENTIALS,
-               "Give its users keys of their own. Then, on every node, delete the line "
-               "`credentials` from [api], reload, and delete that file and admin.env.");
+               "Give its users keys of their own. Then, on every node, replace the line "
+               "`credentials` in [api] with `administrators = ACCOUNT`, reload, and delete that "
+               "file and admin.env.");
     }
     return n > 0;
 }
@@ -87,17 +88,30 @@ static bool judge_identities_of(struct judge *judge, const struct exposure_repor
     return report->counts[EXPOSED_ACCESS_KEY] + report->counts[EXPOSED_MACHINE] > 0;
 }
 
-static bool judge_keys_of_region(struct judge *judge, const struct exposure_report *report) {
+/* The root key comes first, because the thief could find the new access keys in the backups. */
+static bool judge_root_key(struct judge *judge, const struct exposure_report *report) {
+    if (report->counts[EXPOSED_ROOT_KEY] == 0) {
+        return false;
+    }
+    if (report->is_rewrapping) {
+        REPORT(judge, PROBLEM_ROOT_KEY_EXPOSED,
+               "Some keys are still encrypted under the root key that the thief has.");
+        LOOK(judge, HERE, "To count them", "key status");
+        ADVISE_WAIT(judge, 1, "The leader is encrypting them under the new root key.");
+        return true;
+    }
+    REPORT(judge, PROBLEM_ROOT_KEY_EXPOSED,
+           "The thief has the region's root key, which opens its disks and its new backups.");
+    ADVISE(judge, ADD_ROOT_KEY,
+           "Add the next key with `redoubt key next`, and copy the file to every node of the "
+           "region.");
+    RUN(judge, HERE, "Then", "key rotate-root");
+    return true;
+}
+
+static void judge_kms_keys(struct judge *judge, const struct exposure_report *report) {
     char many[COUNT_TEXT];
 
-    if (report->counts[EXPOSED_ROOT_KEY] > 0) {
-        REPORT(judge, PROBLEM_ROOT_KEY_EXPOSED,
-               "The thief has the region's root key, which opens its disks and its new backups.");
-        ADVISE(judge, ADD_ROOT_KEY,
-               "Add the next key with `redoubt key next`, and copy the file to every node of the "
-               "region.");
-        RUN(judge, HERE, "Then", "key rotate-root");
-    }
     if (report->counts[EXPOSED_KMS_KEY] > 0) {
         REPORT(judge, PROBLEM_KMS_KEYS_EXPOSED, "%s with material that the thief may have.",
                count_text(many, report->counts[EXPOSED_KMS_KEY], "KMS key still encrypts",
@@ -107,7 +121,6 @@ static bool judge_keys_of_region(struct judge *judge, const struct exposure_repo
                     "They rotate by themselves. A key that several regions share waits for those "
                     "regions, and a key with 256 versions must be replaced.");
     }
-    return report->counts[EXPOSED_ROOT_KEY] > 0;
 }
 
 static void judge_values(struct judge *judge, const struct exposure_report *report) {
@@ -134,23 +147,37 @@ static void judge_values(struct judge *judge, const struct exposure_report *repo
     RUN(judge, HERE, "If the remaining values may stay", "rekey accept");
 }
 
-/* Returns the region whose report of the theft is shown. That is the local region, unless it has
- * not counted yet and another region reports a theft. */
+static void judge_files(struct judge *judge) {
+    for (size_t i = 0; i < judge->overview->n_regions; i++) {
+        judge->region = &judge->overview->regions[i];
+        for (size_t k = 0; k < judge->region->n_nodes; k++) {
+            if (judge->region->nodes[k].checks.rekey.has_stale_files) {
+                judge->node = judge->region->nodes[k].id;
+                REPORT(judge, PROBLEM_CERTIFICATE_FILES_STALE,
+                       "The node's configured certificates are from the former authority, so it "
+                       "cannot be rebuilt or restored from them.");
+                RUN(judge, ON_NODE, "", "rekey files");
+            }
+        }
+    }
+}
+
+/* Returns the region with the latest record of a theft, because the others may not have copied it
+ * yet. It prefers the local region. */
 static const struct overview_region *find_best(const struct overview *overview) {
     const struct overview_region *best = judge_find_region(overview, overview->region);
 
     for (size_t i = 0; i < overview->n_regions; i++) {
-        if (best == NULL || (best->checks.exposure.closed_ms == 0 && best->checks.counted_ms == 0 &&
-                             overview->regions[i].checks.exposure.closed_ms != 0)) {
+        if (best == NULL ||
+            overview->regions[i].checks.exposure.closed_ms > best->checks.exposure.closed_ms) {
             best = &overview->regions[i];
         }
     }
     return best;
 }
 
-void judge_theft(struct judge *judge) {
+static void judge_exposure(struct judge *judge, bool is_exchanging) {
     const struct overview *overview = judge->overview;
-    const bool is_exchanging = judge_exchange(judge);
     const struct overview_region *best = find_best(overview);
 
     judge->node = 0;
@@ -165,12 +192,18 @@ void judge_theft(struct judge *judge) {
         REPORT(judge, PROBLEM_REKEY_UNFINISHED, "The keys that the thief has are still in use.");
         RUN(judge, HERE, "To replace them", "rekey continue");
     }
-    bool can_read = judge_credentials(judge);
+    bool can_read = false;
 
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        judge->region = &overview->regions[i];
+        can_read = judge_root_key(judge, &judge->region->checks.exposure) || can_read;
+    }
+    judge->region = best;
+    can_read = judge_credentials(judge) || can_read;
     can_read = (has_keys && judge_identities_of(judge, report)) || can_read;
     for (size_t i = 0; i < overview->n_regions; i++) {
         judge->region = &overview->regions[i];
-        can_read = judge_keys_of_region(judge, &judge->region->checks.exposure) || can_read;
+        judge_kms_keys(judge, &judge->region->checks.exposure);
         if (report->safe_ms != 0) {
             judge_values(judge, &judge->region->checks.exposure);
         }
@@ -187,4 +220,14 @@ void judge_theft(struct judge *judge) {
         RUN(judge, HERE, "To end all sessions once more, and to start all rotations",
             "rekey secrets");
     }
+}
+
+void judge_theft(struct judge *judge) {
+    const bool is_exchanging = judge_exchange(judge);
+
+    judge_exposure(judge, is_exchanging);
+    if (!is_exchanging) {
+        judge_files(judge);
+    }
+    judge->node = 0;
 }

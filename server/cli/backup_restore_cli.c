@@ -235,6 +235,9 @@ static const struct {
     [SINCE_ROTATED] =
         {"rotated",
          "These secrets were rotated later, so their restored passwords are out of date:"},
+    [SINCE_REKEYED] =
+        {"rekeyed", "A theft was reported later, and the stolen keys are now in use again. Start "
+                    "the server, and run redoubt rekey leaked:"},
 };
 
 static void print_moment(const struct restored *restored, const char *region) {
@@ -278,6 +281,8 @@ static const char *title_of(const struct restore *restore, enum since_kind kind)
                            "again, unless all are restored:",
         [SINCE_CHANGED] = "These identities were changed later. The other regions change them "
                           "again, unless all are restored:",
+        [SINCE_REKEYED] = "A theft was reported later. The other regions send its record again. If "
+                          "all are restored, run redoubt rekey leaked:",
     };
 
     return restore->follows_identities && followed[kind] != NULL ? followed[kind]

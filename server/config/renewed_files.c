@@ -89,6 +89,12 @@ void renewed_files_select(struct config *config) {
                  config->api_key);
 }
 
+bool renewed_files_are_needed(const struct config *config) {
+    return strcmp(config->peer_ca, config->authority.configured) != 0 &&
+           (!begin_alike(config->peer_ca, config->authority.configured) ||
+            tls_verify(config->peer_ca, config->configured[CERTIFICATE_PEER].cert, NULL) != OK);
+}
+
 struct tls_files config_files_in_use(const struct config *config, enum certificate_kind kind) {
     return kind == CERTIFICATE_API
                ? (struct tls_files){config->authority.of_api, config->api_cert, config->api_key}

@@ -10,9 +10,16 @@
 #include "crypto/tls/tls.h"
 #include "server/config/config.h"
 
+/* `redoubt rekey files` keeps each file that it replaces under this suffix. */
+#define RENEWED_FORMER ".former"
+
 /* Points the settings of each certificate and key at the renewed file if there is one, and
  * otherwise at the configured files. */
 void renewed_files_select(struct config *config);
+
+/* Returns true if `redoubt rekey` has replaced the authority, and the configured files would no
+ * longer work without the data folder. */
+bool renewed_files_are_needed(const struct config *config);
 
 /* Appends the first line of a file that takes the place of the certificate at `configured`. */
 MUSTCHECK enum errc renewed_files_begin(const char *configured, struct buf *out, struct err *err);

@@ -6,6 +6,7 @@
 #include "base/folder.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls.h"
+#include "server/config/renewed_files.h"
 #include "server/config/settings.h"
 
 #include <stdlib.h>
@@ -164,7 +165,7 @@ enum errc stored_settings_restore(const struct config *config, struct engine *en
     struct view *view = view_new(engine);
     enum errc code =
         view != NULL ? shared_settings_read(view, config->region, &stored) : ERR_NO_MEMORY;
-    char path[PATH_MAX];
+    char path[PATH_MAX], former[CONFIG_TEXT + sizeof(RENEWED_FORMER)];
 
     view_free(view);
     code =
@@ -172,9 +173,11 @@ enum errc stored_settings_restore(const struct config *config, struct engine *en
     if (code != OK) {
         return code;
     }
-    /* The backup may precede `redoubt rekey`, which leaves the configured authority in place. */
+    /* The backup may precede `redoubt rekey` or `redoubt rekey files`. */
+    (void)snprintf(former, sizeof(former), "%s" RENEWED_FORMER, config->authority.configured);
     const bool is_own = has_authority(&stored, config->peer_ca) ||
-                        has_authority(&stored, config->authority.configured);
+                        has_authority(&stored, config->authority.configured) ||
+                        has_authority(&stored, former);
 
     *ret_is_copy = !is_own && (stored.of_all != NULL || stored.of_region != NULL);
     if (!*ret_is_copy) {

@@ -5,6 +5,7 @@
 #include "base/world.h"
 #include "crypto/tls/tls_hosts.h"
 #include "server/cli/settings_cli.h"
+#include "server/setup/rekey_files.h"
 #include "server/setup/rekey_steps.h"
 
 #include <stdlib.h>
@@ -48,7 +49,8 @@ static enum errc run_action(struct cli *cli, struct err *err) {
 }
 
 static enum errc point_to_status(struct rekey_run *run, enum errc code) {
-    if (code == OK && rekey_own_exposure(run)->closed_ms != 0) {
+    if (code == OK && rekey_own_exposure(run)->closed_ms != 0 &&
+        rekey_own_exposure(run)->safe_ms == 0) {
         print(cli_notes(run->cli),
               "The thief can still use the access keys. `redoubt status` lists the next steps.\n");
     }
@@ -112,6 +114,23 @@ static enum errc begin_without_authority(struct rekey_run *run, struct err *err)
     return point_to_status(run, code == OK ? rekey_replace_keys(run, err) : code);
 }
 
+/* A witness has no key but its own, so nothing else is replaced. */
+static enum errc shut_out_witness(struct rekey_run *run, struct err *err) {
+    struct rekey_order *order = &run->plan.message.order;
+
+    order->started_ms = world_wall_ms(world_system());
+    run->is_dry = arg_on(run->cli, "dry-run");
+    const enum errc code = run->is_dry ? OK : rekey_shut_out(run, err);
+
+    if (code == OK) {
+        print(cli_notes(run->cli),
+              "%sA witness has no key but its own. Replace it, on a machine with ca.key: redoubt "
+              "invite %s=HOST --replace\n",
+              run->is_dry ? "Nothing was changed.\n" : "", order->stolen);
+    }
+    return code;
+}
+
 static enum errc answer_theft(struct rekey_run *run, struct err *err) {
     struct rekey_order *order = &run->plan.message.order;
     size_t n = 0;
@@ -127,6 +146,10 @@ static enum errc answer_theft(struct rekey_run *run, struct err *err) {
     }
     if (code != OK) {
         return code;
+    }
+    if (!run->plan.is_unfinished &&
+        member_bool(rekey_plan_find_region(&run->plan, order->stolen), "witness")) {
+        return shut_out_witness(run, err);
     }
     if (!is_new && !arg_on(run->cli, "dry-run")) {
         return go_on(run, err);
@@ -183,8 +206,7 @@ static enum errc check_theft(const struct rekey_run *run, struct err *err) {
     return rekey_own_exposure(run)->closed_ms != 0
                ? OK
                : err_set(err, ERR_INVALID_REQUEST,
-                         "no theft is on record, or its remains were accepted. Begin with `redoubt "
-                         "rekey stolen`");
+                         "no theft is on record. Begin with `redoubt rekey stolen`");
 }
 
 /* Until now the thief could get sessions with the access keys, and read the first round's keys in
@@ -218,17 +240,16 @@ static enum errc rotate_secrets(struct rekey_run *run, struct err *err) {
     return code;
 }
 
-static enum errc accept_remains(struct rekey_run *run, struct err *err) {
-    const struct exposure_report *report = rekey_own_exposure(run);
-    enum errc code = check_theft(run, err);
+static enum errc accept_values(struct rekey_run *run, struct err *err) {
+    const bool is_undone = arg_on(run->cli, "undo");
+    const enum errc code = rekey_call_step(run, is_undone ? "undo-accept" : "accept", err);
 
-    if (code == OK && report->keys_ms < report->closed_ms) {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "the keys have not been replaced yet. Run `redoubt rekey continue` first");
-    }
-    code = code == OK ? rekey_call_step(run, "accept", err) : code;
     if (code == OK) {
-        print(cli_notes(run->cli), "`redoubt status` no longer lists what the thief may have.\n");
+        print(cli_notes(run->cli),
+              is_undone
+                  ? "`redoubt status` reports the exposed values again.\n"
+                  : "`redoubt status` no longer reports the exposed values, but `redoubt "
+                    "rekey list` still has them. To undo this: redoubt rekey accept --undo\n");
     }
     return code;
 }
@@ -239,8 +260,7 @@ static enum errc run_list(struct cli *cli, struct err *err) {
     const enum errc code = pager_run(cli, &pager, err);
 
     if (code == OK && pager.n_rows == 0) {
-        print(cli_notes(cli), "No key or secret of %s is known to be exposed.\n",
-              cli->server.region);
+        print(cli_notes(cli), "No key or secret of %s is exposed.\n", cli->server.region);
     }
     return code;
 }
@@ -307,6 +327,16 @@ const struct command rekey_commands[] = {
      .args = ARGS(OPT_NODE, OPT_CLIENTS, OPT_JSON),
      .example = "--clients-ready",
      ACTION(go_on)},
+    {.words = "rekey files",
+     .summary = "Put the certificates in use in place of this node's configured files",
+     .description = "The server keeps a new authority and renewed certificates in its data folder. "
+                    "This command copies them to the files that the configuration names, so that "
+                    "those work without the data folder. It keeps each former file with the suffix "
+                    "`.former`. No restart is needed.\nIf the configuration names read-only files, "
+                    "such as those in /run/credentials, use a copy of it that names the originals.",
+     .args = ARGS(OPT_CONFIG, OPT_JSON),
+     .example = "",
+     .run = rekey_files_run},
     {.words = "rekey list",
      .summary = "List the keys and secrets of this region that the thief may still have",
      .description = "A secret of a failover group is listed in the group's primary.",
@@ -324,8 +354,9 @@ const struct command rekey_commands[] = {
      .example = "",
      ACTION(rotate_secrets)},
     {.words = "rekey accept",
-     .summary = "Stop listing what the thief may still have",
-     .args = ARGS(OPT_NODE, OPT_JSON),
-     .example = "",
-     ACTION(accept_remains)},
+     .summary = "Stop reporting the values that the thief may know",
+     .description = "It applies to all regions. Keys that the thief has are still reported.",
+     .args = ARGS(OPT_NODE, OPT_SWITCH("undo", "Report the values again"), OPT_JSON),
+     .example = "--undo",
+     ACTION(accept_values)},
     {0}};

@@ -147,12 +147,6 @@ enum errc rekey_plan_add(const struct server *server, struct rekey_plan *plan, c
     if (code != OK) {
         return code;
     }
-    if (member_bool(rekey_plan_find_region(plan, region), "witness") && !plan->is_unfinished) {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "%s is a witness, which has no key but its own. Replace it, and its "
-                       "certificate is refused: redoubt invite %s=HOST --replace",
-                       region, region);
-    }
     const char *entry = is_site ? region : node_id_text(node->id, id);
     const bool is_out = is_site ? !rekey_plan_knows_nodes_of(plan, region) : node->is_removed;
 
@@ -184,7 +178,7 @@ static enum errc add_region(struct rekey_plan *plan, const char *region, struct 
     return rekey_plan_knows_nodes_of(plan, region)
                ? OK
                : err_set(
-                     err, ERR_UNAVAILABLE,
+                     err, ERR_BUSY,
                      "no certificates of %s are on record. That region must run, and must have "
                      "finished its upgrade. If it is lost, replace it first, or name it as stolen",
                      region);
@@ -215,7 +209,7 @@ enum errc rekey_plan_pin(const struct server *server, struct rekey_plan *plan, s
             continue;
         }
         if (node->certificate == NULL) {
-            return err_set(err, ERR_UNAVAILABLE,
+            return err_set(err, ERR_BUSY,
                            "no certificate of node %016" PRIx64 " of %s is on record. Start that "
                            "node, or remove it with `redoubt node remove`",
                            node->id, node->region);

@@ -32,7 +32,7 @@ const json_t *rekey_plan_find_region(const struct rekey_plan *plan, const char *
 /* Returns true if a node of the region is on record. A site that was shut out has none. */
 bool rekey_plan_knows_nodes_of(const struct rekey_plan *plan, const char *region);
 
-/* Pins the certificates on record. Fails with ERR_UNAVAILABLE if a node has none. */
+/* Pins the certificates on record. Fails with ERR_BUSY if a node has none. */
 MUSTCHECK enum errc rekey_plan_pin(const struct server *server, struct rekey_plan *plan,
                                    struct err *err);
 /* Prints the nodes that will get the new authority, and when each one's certificate was first seen.

@@ -103,14 +103,17 @@ static enum errc survey(struct rekey_run *run, const struct rekey_message *messa
                : err_set(err, ERR_MALFORMED, "a node has sent a report that is not valid");
 }
 
-/* Fails with ERR_UNAVAILABLE, because the objection may rest on a record that is not current. */
+/* Fails with ERR_BUSY if the objection rests on a record that may not be current. */
 static enum errc check_objections(const struct rekey_run *run, struct err *err) {
     const json_t *node;
     size_t i;
 
     json_array_foreach(run->nodes, i, node) {
+        const bool may_end = member_is(node, "objection", REKEY_UNKNOWN_SIGNER) ||
+                             member_is(node, "objection", REKEY_NOT_ON_RECORD);
+
         if (member_text(node, "objection")[0] != '\0') {
-            return err_set(err, ERR_UNAVAILABLE,
+            return err_set(err, may_end ? ERR_BUSY : ERR_UNAVAILABLE,
                            "node %.16s of %.64s cannot take a new authority, because %.400s",
                            member_text(node, "node"), member_text(node, "region"),
                            member_text(node, "objection"));
@@ -129,9 +132,7 @@ enum errc rekey_prepare(struct rekey_run *run, struct err *err) {
         code = code == OK ? rekey_plan_sign(server->config, &run->plan, err) : code;
         code = code == OK ? survey(run, &run->plan.message, "dry-run", err) : code;
         code = code == OK ? check_objections(run, err) : code;
-        if (code != ERR_UNAVAILABLE || now_ms() >= end_ms ||
-            (strstr(err->message, "on record") == NULL &&
-             strstr(err->message, "not know") == NULL)) {
+        if (code != ERR_BUSY || now_ms() >= end_ms) {
             return code;
         }
         code = wait_for(run, err, "the nodes' certificates to be on record");
@@ -479,11 +480,11 @@ enum errc rekey_exchange(struct rekey_run *run, struct err *err) {
     code = code == OK ? advance(run, REKEY_DONE, err) : code;
     if (code == OK) {
         (void)client_bundle_store(&run->cli->server, bundle);
-        print(cli_notes(run->cli),
-              "Every node has new certificates. Take the former authority out of the clients: "
-              "`redoubt authority list --pem` now prints only the new one.\nKeep a copy of "
-              "%s/" REKEY_PEERS_FILE " and " REKEY_KEY_FILE " in place of ca.crt and ca.key.\n",
-              run->cli->server.config->data);
+        print(
+            cli_notes(run->cli),
+            "Every node has new certificates. Take the former authority out of the clients: "
+            "`redoubt authority list --pem` now prints only the new one.\nRun `redoubt rekey "
+            "files` on every node, to put the new certificates in place of the configured ones.\n");
     }
     return code;
 }

@@ -20,7 +20,7 @@ import test_audit
 import wire
 from clients import Sdk
 from clock import Clock
-from cluster import Cluster, eventually, wait_in_sync
+from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions, Template
 from public_endpoint import Deployment
 from releases import release_binary
@@ -229,7 +229,13 @@ def the_keys_have_leaked(watch):
         interrupt_rekey(cluster)
         watch.expect(f"RekeyUnfinished {EAST}", f"KeysExposed {EAST}")
         groups.command(cluster, EAST, "rekey", "continue")
-        groups.command(cluster, EAST, "rekey", "accept")
+        groups.command(cluster, EAST, "rekey", "files")
+        watch.expect(f"KeysExposed {EAST}")
+        subprocess.run([BINARY, "key", "next", "--file", cluster.data / EAST / "root.key"], check=True)
+        groups.command(cluster, EAST, "key", "rotate-root")
+        edit(cluster.config(EAST), api={"credentials": None})
+        cluster.processes[EAST].send_signal(signal.SIGHUP)
+        eventually(lambda: groups.run(cluster, EAST, "rekey", "secrets").returncode == 0, 60, 1)
         watch.expect()
 
 

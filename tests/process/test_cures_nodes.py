@@ -206,7 +206,10 @@ def test_the_authority_ends(renews):
         authority = cluster.data / "ca.crt"
         good = authority.read_bytes()
         authority.write_bytes(x509("-key", cluster.data / "ca.key", "-days", "300", text=good))
-        cure(cluster.start(), "authority_ending", **({} if renews else {"install_certificate": lambda node: authority.write_bytes(good)}))
+        acts = {"leaves": ["certificate_files_stale"]} if renews else {"install_certificate": lambda node: authority.write_bytes(good)}
+        cure(cluster.start(), "authority_ending", **acts)
+        if renews:
+            cure(cluster, "certificate_files_stale")
 
 
 def test_a_certificate_lacks_the_shared_name():

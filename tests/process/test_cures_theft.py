@@ -6,7 +6,7 @@ import pytest
 
 import groups
 from cluster import BINARY, Cluster, eventually
-from cure_tests import cure, reload, restart, run
+from cure_tests import cure, findings, reload, restart, run
 from enrolment import Host, invite
 from functions import Functions, Template
 from groups import EAST, WEST
@@ -15,24 +15,25 @@ from settings import edit
 from theft import interrupt_rekey, wait_for_records
 
 pytestmark = [pytest.mark.simulated, pytest.mark.only_simulated, pytest.mark.usefixtures("fresh_hosts")]
-STEPS = ["credentials_exposed", "access_keys_exposed", "root_key_exposed", "secrets_exposed"]
+STEPS = ["root_key_exposed", "credentials_exposed", "access_keys_exposed", "secrets_exposed"]
 
 
 def leak(cluster):
     wait_for_records(cluster)
     assert run(cluster, EAST, ["rekey", "leaked"]).returncode == 0
+    cure(cluster, "certificate_files_stale", leaves=[*STEPS, "machines_exposed"])
 
 
 def test_the_command_is_interrupted():
     with Cluster([EAST, WEST]) as cluster:
         interrupt_rekey(cluster.start())
-        cure(cluster, "rekey_unfinished", leaves=STEPS)
+        cure(cluster, "rekey_unfinished", leaves=[*STEPS, "certificate_files_stale"])
 
 
 @pytest.mark.parametrize("wants_new_values", [True, False])
 def test_the_steps_in_their_order(wants_new_values):
     def remove_credentials(node):
-        edit(cluster.config(node), api={"credentials": None})
+        edit(cluster.config(node), api={"credentials": None, "administrators": "123456789012"})
         reload(cluster, node)
 
     def add_root_key(node):
@@ -51,14 +52,29 @@ def test_the_steps_in_their_order(wants_new_values):
         client.rotate_secret(SecretId="rotates", RotationLambdaARN=functions.arn("rotate"), RotationRules={"AutomaticallyAfterDays": 30})
         stolen = eventually(lambda: (value := client.get_secret_value(SecretId="rotates")["SecretString"]) != "first" and value)
         leak(cluster)
-        cure(cluster, "credentials_exposed", replace_credentials=remove_credentials, leaves=STEPS[1:])
-        cure(cluster, "access_keys_exposed", blanks={"KEY_ID": re.compile(r"AKIA\w+")}, leaves=STEPS[2:])
+        cure(cluster, "root_key_exposed", add_root_key=add_root_key, leaves=STEPS[1:])
+        cure(cluster, "credentials_exposed", replace_credentials=remove_credentials, leaves=STEPS[2:])
+        cure(cluster, "access_keys_exposed", blanks={"KEY_ID": re.compile(r"AKIA\w+")}, leaves=STEPS[3:])
         functions["rotate"] = Template(client := sign_as("ann"))
-        cure(cluster, "root_key_exposed", add_root_key=add_root_key, leaves=STEPS[3:])
         groups.command(cluster, EAST, "rekey", "secrets")
         eventually(lambda: client.get_secret_value(SecretId="rotates")["SecretString"] != stolen, 60)
         acts = {"replace_values": lambda node: client.put_secret_value(SecretId="by/hand", SecretString="second")} if wants_new_values else {}
         cure(cluster, "secrets_exposed", yes=wants_new_values, **acts)
+
+
+def test_only_values_can_be_accepted():
+    def kinds():
+        return [finding["kind"] for finding in findings(cluster, EAST, ["problems"])]
+    with Cluster([EAST]) as cluster:
+        cluster.start().client(EAST, retries=3).create_secret(Name="app/db", SecretString="first")
+        groups.command(cluster, EAST, "user", "create", "ann", "--policy", "AdministratorAccess")
+        groups.command(cluster, EAST, "access-key", "create", "--user", "ann")
+        leak(cluster)
+        groups.command(cluster, EAST, "rekey", "secrets", "--force")
+        for options, left in (((), STEPS[:-1]), (("--undo",), STEPS)):
+            groups.command(cluster, EAST, "rekey", "accept", *options)
+            eventually(lambda left=left: kinds() == left, 60, 1)
+            assert "app/db" in run(cluster, EAST, ["rekey", "list"]).stdout
 
 
 def test_a_machine_of_a_former_release(tmp_path):

@@ -19,7 +19,7 @@ from test_production import NODES, deployment
 pytestmark = pytest.mark.filterwarnings("ignore:Unverified HTTPS")
 PAGE = sections("stolen.md")
 DATA = "var/lib/redoubt/data"
-KINDS = set(re.findall(r'"(\w+_exposed|rekey_\w+)"', (loot.ROOT / "api/status/overview_problems.def").read_text()))
+KINDS = set(re.findall(r'"(\w+_exposed|rekey_\w+|\w+_files_stale)"', (loot.ROOT / "api/status/overview_problems.def").read_text()))
 REGIONS = {"east2": "us-east-1", "east3": "us-east-1", "west1": "us-west-2", "europe1": "eu-west-1"}
 LOADS = {"web1": "sudo redoubt run --env NAME=app/db#username -- printenv NAME",
          "east2": ". ./ann.env; aws secretsmanager put-secret-value --secret-id load --secret-string $SRANDOM --ca-bundle trusted.crt"}
@@ -80,9 +80,13 @@ class Owner:
     def exposed(self, kind):
         return [row["name"] for row in json.loads(self.east.run("sudo redoubt rekey list --json"))["exposed"] if row["kind"] == kind]
 
+    def save_files(self, names):
+        for name in names:
+            self.site.machines[name].run("sudo redoubt rekey files")
+
     def remove_credentials(self):
         for name in REGIONS:
-            self.site.machines[name].run("sudo sed -i /^credentials/d /etc/redoubt/redoubt.conf; "
+            self.site.machines[name].run("sudo sed -i 's/^credentials.*/administrators = 123456789012/' /etc/redoubt/redoubt.conf; "
                                          "sudo systemctl kill --kill-whom=main --signal=HUP redoubt; sleep 1; "
                                          "sudo rm -f /etc/redoubt/credentials /etc/redoubt/admin.env")
 
@@ -118,9 +122,10 @@ def test_the_page(tmp_path):
             owner.type(first, status=3)
             for step in others:
                 owner.type(step)
+            owner.take_step("certificate_files_stale", lambda: owner.save_files(REGIONS))
+            owner.take_step("root_key_exposed", owner.replace_root_key)
             owner.take_step("credentials_exposed", owner.remove_credentials)
             owner.take_step("access_keys_exposed", owner.replace_access_keys)
-            owner.take_step("root_key_exposed", owner.replace_root_key)
             for step in page.steps(PAGE["Follow `status`"]):
                 owner.type(step)
             owner.take_step("secrets_exposed", owner.replace_values)
@@ -140,5 +145,8 @@ def test_the_page(tmp_path):
         machines["web1"].run("sudo redoubt machine renew")
         for step in others:
             owner.type(step)
+        owner.save_files(["east1", *REGIONS])
+        machines["east3"].run("sudo systemctl stop redoubt; sudo rm -r /var/lib/redoubt/data")
+        machines["east3"].run("sudo -u redoubt redoubt node rebuild --address east2:7500 && sudo systemctl start redoubt")
         site.wait_until_safe()
         assert machines["web1"].run("sudo redoubt secret get app/db#username 2>/dev/null") == "app"

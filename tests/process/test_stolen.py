@@ -1,5 +1,6 @@
 """`redoubt rekey` (docs/stolen.md), on the machines of test_setup.py. loot.py plays the thief."""
 import contextlib
+import datetime
 import hashlib
 import json
 import re
@@ -21,7 +22,7 @@ from test_replacement import attempt, burn, deploy, status, wait_safe
 from test_setup import ASIA, EAST, ENVIRONMENT, EUROPE, WEST, client, exported, some_machines  # noqa: F401
 
 pytestmark = [pytest.mark.never_repeated("a check of access"), pytest.mark.filterwarnings("ignore:Unverified HTTPS")]
-ORDER = ["rekey_unfinished", "credentials_exposed", "access_keys_exposed", "machines_exposed", "root_key_exposed", "kms_keys_exposed",
+ORDER = ["rekey_unfinished", "root_key_exposed", "credentials_exposed", "access_keys_exposed", "machines_exposed", "kms_keys_exposed",
          "secrets_exposed"]
 
 
@@ -35,6 +36,7 @@ class Owner(cures.Person):
         for machine, line in zip(machines[1:3], self.east1.invite(self.east2.host, self.east3.host)):
             machine.join(line)
             machine.start()
+        self.machines = machines
         self.witness = self.europe.folder / "data" if has_witness else None
         self.regions = {self.east2: EAST, self.east3: EAST, self.west: WEST} | ({} if has_witness else {self.europe: EUROPE})
         self.at, self.typed, self.n_bundles = self.east2, [], 0
@@ -107,7 +109,7 @@ class Owner(cures.Person):
             time.sleep(1)  # the calls in flight have the former file
         elif step["act"] == "replace_credentials":
             for machine in self.regions:
-                machine.config.write_text(re.sub(r"(?m)^credentials.*\n", "", machine.config.read_text()))
+                machine.config.write_text(re.sub(r"(?m)^credentials.*", "administrators = 123456789012", machine.config.read_text()))
                 machine.process.send_signal(signal.SIGHUP)
         elif step["act"] == "add_root_key":
             key, *others = (machine.folder / "root.key" for machine, region in self.regions.items() if region == finding["region"])
@@ -127,7 +129,17 @@ class Owner(cures.Person):
 
     def type(self, step, words):
         self.typed.append(" ".join(words[:2]))
-        yield attempt(self.at, *words)
+        yield attempt(self.find(step["node"]) if step["place"] == "node" else self.at, *words)
+
+    def find(self, node):
+        return next(machine for machine in self.machines if machine.config.exists() and machine.run("node", "id").stdout.strip() == node)
+
+    def save_files(self, n_nodes=4):
+        def stale():
+            return [row for row in status(self.at)["problems"] if row["kind"] == "certificate_files_stale"]
+        for finding in eventually(lambda: len(rows := stale()) == n_nodes and rows, 60, 0.5, "the stale files"):
+            cures.follow(finding, self)
+        eventually(lambda: not stale(), 60, 0.5, "the end of the stale files")
 
     def open_findings(self):
         return sorted((row for row in status(self.at)["problems"] if row["kind"] in ORDER), key=lambda row: ORDER.index(row["kind"]))
@@ -178,21 +190,24 @@ def test_nothing_from_the_copy_works_afterwards(machines, has_witness):
         assert "might read the new values" in owner.at.run("rekey", "secrets", status=1).stderr
         owner.follow_status("rekey_unfinished")
         owner.trust()
-        owner.follow_status("credentials_exposed", "access_keys_exposed", "root_key_exposed", "secrets_exposed", "secrets_exposed")
+        owner.save_files()
+        owner.follow_status("root_key_exposed", "credentials_exposed", "access_keys_exposed", "secrets_exposed", "secrets_exposed")
     assert owner.open_findings() == []
     assert [name for name, works in thief.attempts().items() if works] == []
 
-    # The deployment grows again, starts again, and survives the loss of its first site.
+    # The deployment grows again, starts again, rebuilds a node from its configured files, and survives the loss of its first site.
     burn(owner.east1)
-    if has_witness:  # it knows only the node that has invited it
-        authority = ssl.PEM_cert_to_DER_cert((owner.witness / "authority-api.crt").read_text().partition("\n")[2])
-        owner.europe.run("region", "add", EAST, "--address", f"{owner.east2.host}:7500", "--ca-sha256", hashlib.sha256(authority).hexdigest())
     new = owner.spares[0]
     new.join(*owner.at.invite(new.host))
     new.start()
-    for machine in (owner.west, owner.europe, owner.east3):
+    for machine in (owner.west, owner.europe):
         machine.stop()
         machine.start()
+    burn(owner.east3)
+    shutil.rmtree(owner.east3.folder / "data")
+    (owner.east3.folder / "data").mkdir(0o700)
+    owner.east3.run("node", "rebuild", "--address", f"{owner.at.host}:7500")
+    owner.east3.start()
     wait_safe(owner.at)
     owner.client().put_secret_value(SecretId="app/db", SecretString="last")
     burn(owner.east2, owner.east3, new)
@@ -215,6 +230,11 @@ def test_other_regions_refuse_a_removed_node(machines):
     assert not loot.is_served(loot.connect(owner.west.host, loot.PEERS, *identity))
     assert loot.is_served(loot.connect(owner.west.host, loot.PEERS, owner.east1.folder / "node.crt", owner.east1.folder / "node.key"))
 
+    # The refusal advises this for a region that was restored on the removed node.
+    authority = hashlib.sha256(ssl.PEM_cert_to_DER_cert((owner.west.folder / "ca.crt").read_text())).hexdigest()
+    owner.west.run("region", "add", EAST, "--address", f"{owner.east3.host}:7500", "--ca-sha256", authority)
+    eventually(lambda: loot.is_served(loot.connect(owner.west.host, loot.PEERS, *identity)), 15, 0.2)
+
 
 def test_a_node_is_down_and_the_command_is_interrupted(machines):
     """The thief listens at the address of the node that is down, with a certificate in its name."""
@@ -234,6 +254,7 @@ def test_a_node_is_down_and_the_command_is_interrupted(machines):
     assert not any(loot.is_served(loot.connect(victim.host, loot.PEERS, *identity)) for victim in thief.victims for identity in thief.forged)
     assert owner.open_findings()[0]["kind"] == "rekey_unfinished"
     assert "is being replaced" in owner.at.run("invite", owner.spares[0].host, status=1).stderr
+    assert "still being replaced" in owner.at.run("rekey", "files", status=1).stderr
     burn(owner.at)
     owner.at.start()
     owner.client().put_secret_value(SecretId="load", SecretString="1")
@@ -261,6 +282,7 @@ def test_a_whole_site_is_stolen(machines):
     assert "that it names" in owner.at.run("rekey", "stolen", owner.at.host, status=1).stderr
     assert f"belongs to {EAST}" in owner.europe.run("rekey", "stolen", owner.east1.host, status=1).stderr
     assert "nowhere" in owner.at.run("rekey", "stolen", "nowhere", status=1).stderr
+    assert "No theft is on record" in owner.at.run("rekey", "list", status=1).stderr
     assert "Nothing was changed" in owner.at.run("rekey", "stolen", WEST, "--dry-run").stdout and owner.open_findings() == []
     owner.europe.run("rekey", "stolen", WEST, status=3)  # neither the home nor the primary
     owner.trust()
@@ -271,6 +293,8 @@ def test_a_whole_site_is_stolen(machines):
     owner.regions[owner.east1] = EAST
     assert not any(loot.is_served(loot.connect(machine.host, loot.PEERS, *identity)) for machine in owner.regions)
     owner.client().put_secret_value(SecretId="app/db", SecretString="second")
+    owner.save_files()
+    assert "rekey secrets" in owner.at.run("rekey", "accept", status=1).stderr
     owner.follow_status("credentials_exposed", "access_keys_exposed", "secrets_exposed")
     new = owner.spares[0]
     new.join(re.search(r"redoubt1-\S+", owner.europe.run("invite", f"{WEST}={new.host}", "--replace").stdout)[0])
@@ -298,8 +322,10 @@ def test_only_the_authority_is_replaced(machines):
     former = owner.east1.folder / "node.crt", owner.east1.folder / "node.key"
     assert not any(loot.is_served(loot.connect(machine.host, loot.PEERS, *former)) for machine in (*owner.regions, lone))
     assert loot.is_accepted(loot.Victim(EAST, owner.at.host, None, None), session["AccessKeyId"], session["SecretAccessKey"], session["SessionToken"])
+    owner.save_files(6)
     owner.at.run("rekey", "authority", status=3)
     owner.finish()
+    owner.save_files(6)
     assert owner.client(at=owner.west).get_secret_value(SecretId="app/db")["SecretString"] == "first"
 
 
@@ -326,6 +352,7 @@ def test_the_only_node_is_stolen_and_restored(machines):
     only.run("config", "set", f"backup.target={share}")
     client(only.admin()).create_secret(Name="app/db", SecretString="first")
     eventually(lambda: "fully backed up" in attempt(only, "backup", "status").stdout, every=0.5)
+    before = datetime.datetime.now(datetime.timezone.utc).isoformat()
     assert "redoubt rekey leaked" in only.run("rekey", "stolen", only.host, status=1).stderr
     burn(only)
     material = loot.open_keys(loot.read_state(only.folder / "data"), EAST.encode(), root := bytes.fromhex((only.folder / "root.key").read_text()))[1]
@@ -338,7 +365,49 @@ def test_the_only_node_is_stolen_and_restored(machines):
     new.folder.write_text(bundle)
     assert client(only.admin() | {"AWS_CA_BUNDLE": str(new.folder)}).get_secret_value(SecretId="app/db")["SecretString"] == "first"
     assert len(loot.open_keys(loot.read_state(only.folder / "data"), EAST.encode(), root)[1]) == 2 * len(material) > 0
-    assert [row["kind"] for row in status(only)["problems"]] == ["credentials_exposed", "root_key_exposed", "secrets_exposed"]
+    kinds = ["root_key_exposed", "credentials_exposed", "secrets_exposed", "certificate_files_stale"]
+    assert [row["kind"] for row in status(only)["problems"]] == kinds
+
+    # The files that the owner keeps from now on restore the region, also to a time before the new keys.
+    only.run("rekey", "files")
+    assert "Nothing was changed" in only.run("rekey", "files").stdout
+    for options in ((), ("--at", before)):
+        eventually(lambda: "fully backed up" in attempt(only, "backup", "status").stdout, every=0.5)
+        burn(only)
+        shutil.rmtree(only.folder / "data")
+        shown = only.run("backup", "restore", "--from", share, *options).stdout
+        assert "counts as a copy" not in shown and ("run redoubt rekey leaked" in shown) == bool(options), shown
+        only.start()
+        assert client(only.admin()).get_secret_value(SecretId="app/db")["SecretString"] == "first"
+    only.run("rekey", "leaked", "--clients-ready")
+    assert [row["kind"] for row in status(only)["problems"]] == kinds
+
+
+def test_a_node_is_lost_while_the_command_waits(machines):
+    """The stolen node has been removed before. The command is then stopped, and given the lost site too."""
+    owner = Owner(machines)
+    thief = owner.is_robbed()
+    removed = owner.at.run("node", "remove", owner.east1.run("node", "id").stdout.strip())
+    burn(owner.east1, owner.europe)
+    with background(owner.at, *re.search(r"redoubt (rekey stolen \w+)", removed.stdout + removed.stderr)[1].split()) as command:
+        assert EUROPE in read_until(command, "name it in `redoubt rekey stolen`")
+    owner.at.run("rekey", "stolen", EUROPE, status=3)
+    owner.finish()
+    thief.victims = thief.victims[:-1]
+    assert not thief.poses_as_the_node() and not thief.forges_a_session()
+    owner.save_files(3)
+    owner.client().put_secret_value(SecretId="app/db", SecretString="second")
+
+
+def test_a_witness_is_stolen(machines):
+    owner = Owner(machines, has_witness=True)
+    identity, new = (owner.europe.folder / "node.crt", owner.europe.folder / "node.key"), owner.spares[0]
+    assert loot.is_served(loot.connect(owner.west.host, loot.PEERS, *identity))
+    advised = re.search(r"redoubt (invite .*)", owner.east1.run("rekey", "stolen", owner.europe.host).stdout)[1]
+    eventually(lambda: not any(loot.is_served(loot.connect(machine.host, loot.PEERS, *identity)) for machine in owner.regions), 30, 0.5)
+    new.join(re.search(r"redoubt1-\S+", owner.east1.run(*advised.replace("HOST", new.host).split()).stdout)[0])
+    new.start()
+    wait_safe(owner.at)
 
 
 def test_a_removed_region_has_the_authority(machines):

@@ -32,6 +32,7 @@ class Deployment(Cluster):
     a node has that name and a suffix such as "~copy", and belongs to no region."""
 
     group, ca = groups.GROUP, None
+    put_off = ()  # status() leaves out these kinds of problem
 
     def __init__(self, plan, trace, functions_url):
         self.plan, self.trace, self.functions_url = plan, trace, functions_url
@@ -171,7 +172,10 @@ class Deployment(Cluster):
     def status(self, node):
         """Returns the report of `redoubt status`, or None if the command fails."""
         done = self.run(node, "status", "--json", seconds=30)
-        return json.loads(done.stdout) if done.returncode in (0, 3) else None
+        if done.returncode not in (0, 3):
+            return None
+        report = json.loads(done.stdout)
+        return report | {"problems": [row for row in report["problems"] if row["kind"] not in self.put_off]}
 
     def problems(self, node):
         status = self.status(node)

@@ -3,6 +3,8 @@ import threading
 import time
 
 WORDS = ("rekey", "leaked", "--accept-lockout")
+# The world's clients and backups go on with their keys, so the operator leaves these findings. test_stolen.py follows them.
+KEPT_KEYS = ("root_key_exposed", "credentials_exposed", "access_keys_exposed", "secrets_exposed")
 
 
 def attempt(world, node, seconds):
@@ -35,7 +37,11 @@ def replace_keys(world):
         time.sleep(5)
         if is_done := attempt(world, node, 90):
             break
-    if not is_done or not any(time.sleep(3) or deployment.run(node, "rekey", "accept").returncode == 0 for _ in range(10)):
+    if not is_done:
         world.report("cure", "the replacement of the keys does not finish")
+    for machine in deployment.nodes_of(*deployment.places):
+        if deployment.run(machine, "rekey", "files").returncode != 0:
+            world.report("cure", f"{machine} cannot put its new certificates in place")
+    deployment.put_off = KEPT_KEYS
     time.sleep(10)  # every region counts again
     world.check()

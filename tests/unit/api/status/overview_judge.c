@@ -561,6 +561,9 @@ static void test_a_theft(void **state) {
     FINDS("", add_theft());
     FINDS("rekey_unfinished", node->rekey.started_ms = 1, node->rekey.stage = REKEY_RENEW);
     FINDS("", node->rekey.started_ms = 1, node->rekey.stage = REKEY_DONE);
+    FINDS("certificate_files_stale", node->rekey.has_stale_files = true);
+    FINDS("root_key_exposed", add_theft(), report->counts[EXPOSED_ROOT_KEY] = 1,
+          report->is_rewrapping = true);
     FINDS("rekey_unfinished", add_theft(), report->keys_ms = 0);
     FINDS("credentials_exposed", add_theft(), node->has_exposed_credentials = true);
     FINDS("access_keys_exposed", add_theft(), report->counts[EXPOSED_ACCESS_KEY] = 1);
