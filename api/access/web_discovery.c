@@ -42,8 +42,8 @@ static void choose_scopes(const json_t *supported, struct web_endpoints *ret) {
                    json_text_is_listed(supported, "groups") ? " groups" : "");
 }
 
-static enum errc read_document(const json_t *json, const char *issuer, struct web_endpoints *ret,
-                               struct err *err) {
+static enum errc read_document(const json_t *json, const char *issuer, bool needs_flow,
+                               struct web_endpoints *ret, struct err *err) {
     const json_t *methods = json_object_get(json, "token_endpoint_auth_methods_supported");
     const char *named = url_of(json, "issuer");
     const struct {
@@ -64,7 +64,8 @@ static enum errc read_document(const json_t *json, const char *issuer, struct we
     }
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         const char *url = url_of(json, rows[i].member);
-        if (url == NULL && rows[i].url != ret->userinfo) {
+        if (url == NULL && rows[i].url != ret->userinfo &&
+            (needs_flow || rows[i].url == ret->keys)) {
             return err_set(err, ERR_CORRUPT, "the discovery document has no https URL in \"%s\"",
                            rows[i].member);
         }
@@ -78,12 +79,12 @@ static enum errc read_document(const json_t *json, const char *issuer, struct we
     return OK;
 }
 
-enum errc web_discovery_read(const void *text, size_t len, const char *issuer,
+enum errc web_discovery_read(const void *text, size_t len, const char *issuer, bool needs_flow,
                              struct web_endpoints *ret, struct err *err) {
     json_t *json = len > 0 && json_is_modest(text, len)
                        ? json_guard_load(text, len, JSON_REJECT_DUPLICATES, NULL)
                        : NULL;
-    const enum errc code = read_document(json, issuer, ret, err);
+    const enum errc code = read_document(json, issuer, needs_flow, ret, err);
 
     json_decref(json);
     return code;

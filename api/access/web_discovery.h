@@ -23,9 +23,9 @@ struct web_endpoints {
 
 /* `issuer` is the issuer's URL without "https://". */
 void web_discovery_url(const char *issuer, char ret[WEB_PLACE_MAX + 1]);
-/* ERR_CORRUPT: the text is not the document of `issuer`, or it lacks an endpoint of the
- * authorization code flow. */
+/* ERR_CORRUPT: the text is not the document of `issuer`, or it names no key set. With
+ * `needs_flow`, it must also have the endpoints of the authorization code flow. */
 MUSTCHECK enum errc web_discovery_read(const void *text, size_t len, const char *issuer,
-                                       struct web_endpoints *ret, struct err *err);
+                                       bool needs_flow, struct web_endpoints *ret, struct err *err);
 
 #endif

@@ -144,7 +144,9 @@ static enum errc discover(struct web_providers *providers, struct provider *prov
     buf_init(&text, LIMIT_WEB_KEYS);
     enum errc code = web_fetch(&(struct web_place){.url = url, .ca_path = ca_of(provider)},
                                is_cancelled, &text, err);
-    code = code == OK ? web_discovery_read(text.data, text.len, issuer, &endpoints, err) : code;
+    code = code == OK ? web_discovery_read(text.data, text.len, issuer,
+                                           provider->settings.console.json != NULL, &endpoints, err)
+                      : code;
     buf_fini(&text);
     if (code == OK) {
         CHECK(pthread_rwlock_wrlock(&providers->lock) == 0);
@@ -167,7 +169,7 @@ bool web_providers_endpoints(struct web_providers *providers, const struct web_p
     CHECK(pthread_rwlock_rdlock(&providers->lock) == 0);
     *ret = entry_of(providers, provider)->endpoints;
     CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
-    return ret->token[0] != '\0';
+    return ret->keys[0] != '\0';
 }
 
 /* A key set without usable keys is reported as an error, but it does replace the former keys. */
@@ -192,14 +194,15 @@ static enum errc refresh(struct web_providers *providers, struct provider *provi
     return code;
 }
 
-/* Refreshes the endpoints of a provider with the code flow, and then the keys. The keys are
+/* Refreshes the endpoints of a provider that needs discovery, and then the keys. The keys are
  * refreshed even if discovery fails, provided that their place is known. */
 static enum errc update(struct web_providers *providers, struct provider *provider,
                         const atomic_bool *is_cancelled, struct err *err) {
     const struct web_provider *settings = &provider->settings;
     struct web_endpoints endpoints;
-    const enum errc discovery =
-        settings->console.json != NULL ? discover(providers, provider, is_cancelled, err) : OK;
+    const enum errc discovery = settings->console.json != NULL || settings->place[0] == '\0'
+                                    ? discover(providers, provider, is_cancelled, err)
+                                    : OK;
 
     if (!web_providers_endpoints(providers, settings, &endpoints) && settings->place[0] == '\0') {
         return discovery;

@@ -100,12 +100,12 @@ enum errc web_provider_read(const json_t *json, const char *path, struct web_pro
         !copy_text(json_object_get(json, "account"), ret->account, LIMIT_ACCOUNT) ||
         !account_is_valid(ret->account) ||
         ((audiences != NULL || console == NULL) && !read_audiences(audiences, ret)) ||
-        ((keys != NULL || console == NULL) && !copy_place(keys, path, ret->place)) ||
+        (keys != NULL && !copy_place(keys, path, ret->place)) ||
         (ca != NULL && !copy_place(ca, path, ret->ca))) {
         return err_set(err, ERR_CORRUPT,
-                       "%s: a provider needs \"issuer\" (https://...), \"account\" (12 digits), "
-                       "\"audiences\" (a list of strings) and \"keys\" (a file or an https URL). "
-                       "With \"console\", the last two can be left out",
+                       "%s: a provider needs \"issuer\" (https://...), \"account\" (12 digits) "
+                       "and, without \"console\", \"audiences\" (a list of strings). \"keys\" must "
+                       "be a file or an https URL, or be left out",
                        path);
     }
     if (bearer != NULL &&

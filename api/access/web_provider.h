@@ -3,11 +3,12 @@
  *     {"issuer": "https://token.actions.githubusercontent.com", "account": "123456789012",
  *      "audiences": ["sts.amazonaws.com"], "keys": "github.json"}
  *
- * "keys" is the path or https URL of the key set. For a URL, "ca" may name a CA file that replaces
+ * "keys" is the path or https URL of the key set. Without it, the issuer's discovery document
+ * names the URL. For a URL, "ca" may name a CA file that replaces
  * the system's CAs, and "bearer_token_file" may name a token that is sent only to that URL.
  *
  * "console" lets people sign in by the authorization code flow (sign_in_settings.h). With it,
- * "audiences" and "keys" are optional. "sign_in" is the authorization endpoint for the older
+ * "audiences" is optional. "sign_in" is the authorization endpoint for the older
  * implicit flow, in which people assume "role" and the first audience is the client id.
  *
  * An entry never changes after it was read, so threads may share it. */

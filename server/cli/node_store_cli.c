@@ -6,6 +6,8 @@
 #include "server/node/join.h"
 #include "server/node/prepare.h"
 
+#include <stdlib.h>
+
 #define RECOVER_WORD "yes-i-lose-what-others-have"
 
 /* A command that uses run_stopped points its `data` member at one of these structs. */
@@ -50,7 +52,9 @@ static enum errc run_id(struct cli *cli, struct err *err) {
 static enum errc run_prepare(struct cli *cli, struct err *err) {
     const struct prepare_options options = {.nodes = arg_text(cli, "nodes"),
                                             .record = arg_text(cli, "record"),
-                                            .hold = arg_text(cli, "hold")};
+                                            .hold = arg_text(cli, "hold"),
+                                            .claim = getenv("REDOUBT_CLAIM"),
+                                            .generation = (uint64_t)arg_number(cli, "generation")};
     const enum errc code = node_prepare(cli->server.config, &options, err);
 
     data_hand_over(cli->server.config->data);
@@ -152,14 +156,18 @@ const struct command node_store_commands[] = {
     {.words = "node prepare",
      .summary = "Prepare a node's store before each start under an orchestrator",
      .description = "An existing store is kept. A node without a store joins the region, or founds "
-                    "the region if --record shows that this has not happened yet.",
+                    "the region if --record shows that this has not happened yet. In a pod, "
+                    "REDOUBT_CLAIM=NAME=SIZE first enlarges that claim of a volume.",
      .args = ARGS(OPT_NODE,
                   OPT(ARG_TEXT, "nodes", "HOST:PEERPORT,...",
                       "The peer listeners of all nodes; only the first may found the region",
                       IS_REQUIRED),
                   OPT(ARG_FILE, "record", "FILE|configmap:NAME",
                       "Where to record that the region was founded; required to found it"),
-                  OPT(ARG_FILE, "hold", "FILE", "Wait while this file exists")),
+                  OPT(ARG_FILE, "hold", "FILE", "Wait while this file exists"),
+                  OPT(ARG_NUMBER, "generation", "N",
+                      "The region replaces a lost site; `redoubt region retire` prints N",
+                      .max = TLS_GENERATION_MAX)),
      .example = "--nodes node0:7500,node1:7500,node2:7500 --record configmap:founded",
      .run = run_prepare},
     {.words = "node rebuild",

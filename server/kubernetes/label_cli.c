@@ -1,67 +1,77 @@
-/* `redoubt node label`: the sidecar that makes a Service prefer current members.
+/* `redoubt node label`: the sidecar that makes a Service prefer current members, and that lets
+ * regions of one node restart in turn.
  *
- * Readiness cannot do that. A region that is behind must stay reachable for its peers, and the last
+ * Readiness can do neither. A region that is behind must stay reachable for its peers, and the last
  * region must go on serving reads. A region that is cut off cannot tell whether it is the last one,
- * but the Kubernetes API can. */
+ * but the Kubernetes API can.
+ *
+ * An upgrade deletes one pod of every region at once, which only a region of one node notices. The
+ * sidecar of such a pod therefore stays until the other regions serve, and the server's preStop
+ * command, `redoubt node await-turn`, waits for the sidecar's end. */
 #include "base/pause.h"
 #include "base/print.h"
-#include "net/curl_library.h"
-#include "net/http_call.h"
 #include "server/cli/cancelling.h"
 #include "server/command/command.h"
-#include "server/kubernetes/pod_labels.h"
+#include "server/kubernetes/pods.h"
 #include "server/node/kubernetes_api.h"
 
+#include <errno.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
 
-enum { REST_MS = 1000, PROBE_MS = 2000 };
+enum {
+    REST_MS = 1000,
+    /* The way must be clear this often in a row. An upgrade deletes the pods of different regions
+     * a moment apart, and a pod is absent for a moment before its successor is created. */
+    CLEAR_POLLS = 3,
+};
 
-static bool passes(const char *url) {
-    struct http_answer answer = {.status = 0};
-    struct err ignored;
+/* The containers of a pod share the names of abstract sockets, and a name is free as soon as its
+ * process ends. Returns the socket, or -1 with errno EADDRINUSE while the sidecar runs. */
+static int take_sidecar_name(void) {
+    const struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = "\0redoubt-sidecar"};
+    const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
-    buf_init(&answer.body, 1024);
-    const bool is_ok =
-        http_get_direct(url, PROBE_MS, &answer, &ignored) == OK && answer.status == 200;
+    if (fd >= 0 && bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0) {
+        const int cause = errno;
 
-    buf_fini(&answer.body);
-    return is_ok;
-}
-
-/* A pod on a lost machine keeps its labels, but Kubernetes marks it as not ready. */
-static bool is_ready(const json_t *pod) {
-    const json_t *condition;
-    size_t i;
-
-    json_array_foreach(member_get(member_get(pod, "status"), "conditions"), i, condition) {
-        if (member_is(condition, "type", "Ready")) {
-            return member_is(condition, "status", "True") &&
-                   member_get(member_get(pod, "metadata"), "deletionTimestamp") == NULL;
-        }
+        (void)close(fd);
+        errno = cause;
+        return -1;
     }
-    return false;
+    return fd;
 }
+
+/* --- the labels --- */
 
 static enum errc find_current_pod(const struct cli *cli, bool *ret, struct err *err) {
     AUTO(json_text_release) json_t *list = NULL;
     /* resourceVersion=0 lets the API server answer from its cache. */
-    const enum errc code =
-        kubernetes_call((struct kubernetes_call){.group = KUBERNETES_CORE, .ret = &list}, err,
-                        PODS_BY_CURRENCY "&resourceVersion=0", arg_text(cli, "release"), "true");
+    const enum errc code = kubernetes_call(
+        (struct kubernetes_call){.ret = &list}, err,
+        PODS_OF_RELEASE LABEL_CURRENT "%%3Dtrue&resourceVersion=0", arg_text(cli, "release"));
     const json_t *pod;
     size_t i;
 
     json_array_foreach(member_get(list, "items"), i, pod) {
-        *ret = *ret || (is_ready(pod) &&
-                        !member_is(member_get(pod, "metadata"), "name", arg_text(cli, "pod")));
+        *ret = *ret || (pod_is_steady(pod) && strcmp(pod_name(pod), arg_text(cli, "pod")) != 0);
     }
     return code;
+}
+
+static enum errc set_labels(const struct cli *cli, json_t *labels, struct err *err) {
+    json_t *patch = json_pack("{s:{s:O}}", "metadata", "labels", labels);
+
+    return kubernetes_call((struct kubernetes_call){.method = "PATCH", .body = patch}, err,
+                           "pods/%s", arg_text(cli, "pod"));
 }
 
 /* Sets the pod's labels from the node's health. *labels holds the labels that were last written, so
  * that an unchanged state needs no patch. */
 static enum errc update(const struct cli *cli, json_t **labels, struct err *err) {
-    const bool is_current = passes(arg_text(cli, "url"));
+    const bool is_current = pod_passes(arg_text(cli, "url"));
     bool has_better = false;
     enum errc code = is_current ? OK : find_current_pod(cli, &has_better, err);
     AUTO(json_text_release)
@@ -72,40 +82,94 @@ static enum errc update(const struct cli *cli, json_t **labels, struct err *err)
         return code;
     }
     json_decref(*labels);
-    code = kubernetes_call(
-        (struct kubernetes_call){.method = "PATCH",
-                                 .group = KUBERNETES_CORE,
-                                 .body = json_pack("{s:{s:O}}", "metadata", "labels", wanted)},
-        err, "pods/%s", arg_text(cli, "pod"));
+    code = set_labels(cli, wanted, err);
     *labels = code == OK ? json_incref(wanted) : NULL;
     if (code == OK) {
         print(stdout, "This node is %s.\n",
               is_current   ? "current"
               : has_better ? "not current, so clients go to other pods"
                            : "not current, and neither is any other pod");
-        (void)fflush(stdout);
     }
     return code;
 }
 
+/* --- the turn --- */
+
+struct turn {
+    unsigned clear_polls;
+    char awaited[256];
+};
+
+/* Returns true if the pod may stop. An uninstall has taken the pod's rights away. */
+static bool has_turn(const struct cli *cli, struct turn *turn) {
+    AUTO(json_text_release) json_t *list = NULL;
+    const char *name = arg_text(cli, "pod"), *force = arg_text(cli, "force-file");
+    struct err ignored;
+
+    if (arg_text(cli, "regions") == NULL || (force != NULL && access(force, F_OK) == 0)) {
+        return true;
+    }
+    const enum errc code = kubernetes_call((struct kubernetes_call){.ret = &list}, &ignored,
+                                           PODS_OF_RELEASE LABEL_REGION, arg_text(cli, "release"));
+    const json_t *pods = member_get(list, "items");
+    const json_t *awaited = pods_find_awaited(pods, name, arg_text(cli, "regions"));
+
+    if (code == ERR_ACCESS_DENIED || pods_have_sibling(pods, name)) {
+        return true;
+    }
+    turn->clear_polls = code == OK && awaited == NULL ? turn->clear_polls + 1 : 0;
+    if (awaited != NULL && strcmp(turn->awaited, pod_name(awaited)) != 0) {
+        (void)snprintf(turn->awaited, sizeof(turn->awaited), "%s", pod_name(awaited));
+        print(stdout,
+              "This pod serves until %s is ready and current. To restart it anyway: kubectl label "
+              "pod %s " LABEL_LEAVING "=true\n",
+              turn->awaited, name);
+    }
+    return turn->clear_polls >= CLEAR_POLLS;
+}
+
 static enum errc run_label(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *labels = NULL;
+    AUTO(json_text_release) json_t *leaving = MEMBERS(LABEL_SERVES, "false", LABEL_LEAVING, "true");
     const atomic_bool *is_cancelled = cancel_on_signals();
+    const int name = take_sidecar_name();
+    struct turn turn = {.clear_polls = 0};
     bool has_failed = false;
+    struct err why;
 
-    if (curl_library_setup() != CURLE_OK) {
-        return err_default(err, ERR_NO_MEMORY);
+    if (name < 0) {
+        return err_set(err, ERR_IO, "cannot bind the sidecar's socket: %s", strerror(errno));
     }
-    while (!atomic_load(is_cancelled)) {
-        struct err why;
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    while (!atomic_load(is_cancelled) || !has_turn(cli, &turn)) {
         const bool fails = update(cli, &labels, &why) != OK;
 
         if (fails && !has_failed) {
             print(stderr, "redoubt: %s\n", why.message);
         }
         has_failed = fails;
-        pause_for(REST_MS, is_cancelled);
+        pause_for(REST_MS, atomic_load(is_cancelled) ? NULL : is_cancelled);
     }
+    if (turn.clear_polls > 0) {
+        (void)!set_labels(cli, leaving, &why);
+    }
+    (void)close(name);
+    return OK;
+}
+
+/* Kubernetes also runs this command before it restarts a server that is stuck. The sidecar then
+ * stays, but a server that is not ready has no reason to wait. */
+static enum errc run_await_turn(struct cli *cli, struct err *err) {
+    int name;
+
+    while ((name = take_sidecar_name()) < 0 && errno == EADDRINUSE &&
+           pod_passes(arg_text(cli, "url"))) {
+        pause_for(REST_MS / 4, NULL);
+    }
+    if (name >= 0) {
+        (void)close(name);
+    }
+    pause_for((unsigned)arg_number(cli, "seconds") * 1000, NULL);
     return OK;
 }
 
@@ -113,6 +177,13 @@ const struct command label_commands[] = {
     {.words = "node label",
      .args = ARGS(OPT(ARG_TEXT, "pod", "NAME", "This pod", IS_REQUIRED),
                   OPT(ARG_TEXT, "release", "NAME", "The Helm release", IS_REQUIRED),
-                  OPT(ARG_TEXT, "url", "URL", "The node's /readyz?current", IS_REQUIRED)),
+                  OPT(ARG_TEXT, "url", "URL", "The node's /readyz?current", IS_REQUIRED),
+                  OPT(ARG_TEXT, "regions", "REGION,...", "The regions that restart in turn"),
+                  OPT(ARG_TEXT, "force-file", "FILE", "Wait for no region while this file exists")),
      .run = run_label},
+    {.words = "node await-turn",
+     .args = ARGS(OPT(ARG_TEXT, "url", "URL", "The node's /readyz", IS_REQUIRED),
+                  OPT(ARG_NUMBER, "seconds", "N", "Wait this long after the sidecar's end",
+                      IS_REQUIRED, .max = 3600)),
+     .run = run_await_turn},
     {0}};

@@ -1,4 +1,5 @@
-/* The hooks of the Helm chart that restart one region at a time (docs/kubernetes.md).
+/* The hooks with which the Helm chart of e472c3b1 restarts one region at a time. Later charts do
+ * not call them, but that chart must keep working with a later image.
  *
  * `node hold-regions` runs before an upgrade, and gives each StatefulSet a partition above all its
  * pods. `node roll-regions` runs afterwards, and removes the partitions in turn. The chart's
@@ -8,7 +9,7 @@
 #include "base/world.h"
 #include "server/cli/cancelling.h"
 #include "server/command/command.h"
-#include "server/kubernetes/pod_labels.h"
+#include "server/kubernetes/pods.h"
 #include "server/node/kubernetes_api.h"
 
 #include <stdio.h>
@@ -93,10 +94,9 @@ static enum errc grow_volumes(struct set *set, struct err *err) {
         return OK;
     }
     for (int i = 0; code == OK && i < PODS_MAX; i++) {
-        code = kubernetes_call((struct kubernetes_call){.method = "PATCH",
-                                                        .group = KUBERNETES_CORE,
-                                                        .body = json_incref(size)},
-                               err, "persistentvolumeclaims/data-%s-%d", set->name, i);
+        code =
+            kubernetes_call((struct kubernetes_call){.method = "PATCH", .body = json_incref(size)},
+                            err, "persistentvolumeclaims/data-%s-%d", set->name, i);
         code = code == ERR_RESOURCE_NOT_FOUND ? OK : code;
     }
     code = code == OK ? kubernetes_call(
@@ -165,8 +165,8 @@ static enum errc check_others(const struct rollout *self, const char *next, stru
         code = self->sets[i] != next ? check_set(self->sets[i], is_settled, &set, err) : OK;
     }
     code = code == OK && next != NULL
-               ? kubernetes_call((struct kubernetes_call){.group = KUBERNETES_CORE, .ret = &list},
-                                 err, PODS_BY_CURRENCY, self->release, "false")
+               ? kubernetes_call((struct kubernetes_call){.ret = &list}, err,
+                                 PODS_OF_RELEASE LABEL_CURRENT "%%3Dfalse", self->release)
                : code;
     for (size_t i = 0; code == OK && i < json_array_size(member_get(list, "items")); i++) {
         const char *pod = member_text(

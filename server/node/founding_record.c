@@ -52,8 +52,7 @@ static enum errc claim_configmap(const char *place, const char *attempt, struct 
     json_t *body =
         json_pack("{s:s,s:s,s:{s:s},s:b,s:{s:s}}", "apiVersion", "v1", "kind", "ConfigMap",
                   "metadata", "name", name, "immutable", true, "data", "attempt", attempt);
-    const struct kubernetes_call call = {
-        .method = "PATCH", .group = KUBERNETES_CORE, .body = body, .is_apply = true};
+    const struct kubernetes_call call = {.method = "PATCH", .body = body, .is_apply = true};
     const enum errc code =
         kubernetes_call(call, err, "configmaps/%s?fieldManager=%s", name, attempt);
 

@@ -77,6 +77,7 @@ static enum errc code_of(long status) {
         return ERR_RESOURCE_NOT_FOUND;
     case 409:
         return ERR_RESOURCE_EXISTS;
+    case 401:
     case 403:
         return ERR_ACCESS_DENIED;
     case 400:
@@ -97,7 +98,7 @@ enum errc kubernetes_call(struct kubernetes_call call, struct err *err, const ch
     (void)vsnprintf(path, sizeof(path), fmt, arguments);
     va_end(arguments);
     buf_init(&answer.body, LIMIT_FUNCTION_ANSWER);
-    enum errc code = write_url(call.group, path, url, err);
+    enum errc code = write_url(call.group != NULL ? call.group : "api/v1", path, url, err);
 
     code = code == OK ? exchange(&call, url, &answer, err) : code;
     if (code == OK && (json_text_parse(answer.body.data, answer.body.len, &response, NULL) != OK ||

@@ -8,9 +8,11 @@
 #include "cluster/raft/bootstrap.h"
 #include "cluster/raft/transport/member.h"
 #include "crypto/key_file.h"
+#include "replication/groups/doubt.h"
 #include "server/config/node_identity.h"
 #include "server/node/founding_record.h"
 #include "server/node/join.h"
+#include "server/node/kubernetes_claim.h"
 #include "storage/checkpoint/checkpoint.h"
 
 #include <errno.h>
@@ -134,6 +136,12 @@ static enum errc learn_id(struct local_node *node, struct err *err) {
     return code;
 }
 
+static bool has_store_folder(const struct local_node *node) {
+    char path[PATH_MAX];
+
+    return local_node_store_path(node, path, NULL) != OK || access(path, F_OK) == 0;
+}
+
 /* Sets *ret if the node has an initialized store. A server that was started on an empty folder
  * leaves an uninitialized store behind, which is treated as no store. */
 static enum errc has_store(const struct local_node *node, bool *ret, struct err *err) {
@@ -157,7 +165,49 @@ static enum errc has_store(const struct local_node *node, bool *ret, struct err 
     return code;
 }
 
+/* A volume that the lost site has left must not become a part of its successor. A file therefore
+ * records the generation under which the store is created. Without that file, it is 0. */
+static enum errc check_generation(const struct preparation *self, bool is_stored, struct err *err) {
+    const struct config *config = self->node.config;
+    const uint64_t wanted = self->options->generation;
+    AUTO(secret_fini) struct secret line = {NULL, 0};
+    char path[PATH_MAX], text[32];
+    const enum errc code = folder_path(path, config->data, "generation", NULL, err);
+    const uint64_t kept = code == OK && text_line_read(path, sizeof(text), &line, NULL) == OK
+                              ? strtoull((const char *)line.data, NULL, 10)
+                              : 0;
+
+    if (wanted != 0 && tls_cert_generation(config->peer_cert) != wanted) {
+        return err_set(err, ERR_UNAVAILABLE, "the certificate %s lacks generation %" PRIu64,
+                       config->peer_cert, wanted);
+    }
+    if (code != OK || kept == wanted) {
+        return code;
+    }
+    if (is_stored) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "this node's store is of generation %" PRIu64 ", not %" PRIu64 ". %s", kept,
+                       wanted,
+                       kept > wanted ? "Set the region's generation again"
+                                     : "Delete the volume, because its site was replaced");
+    }
+    (void)snprintf(text, sizeof(text), "%" PRIu64 "\n", wanted);
+    return key_file_replace(path, KEY_FILE_PUBLIC, text, strlen(text), err);
+}
+
 /* --- founding --- */
+
+/* The successor of a lost site serves nothing until the home of the identities has answered. */
+static enum errc note_replacement(const struct config *config, struct err *err) {
+    if (config->is_witness) {
+        return OK;
+    }
+    if (config->identity_home[0] == '\0' || strcmp(config->identity_home, config->region) == 0) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "--generation needs another region in [identity] home");
+    }
+    return doubt_note_loss(config->data, config->region, config->identity_home, err);
+}
 
 static void make_attempt(char out[FOUNDING_ATTEMPT + 1]) {
     uint8_t raw[FOUNDING_ATTEMPT / 2];
@@ -193,9 +243,13 @@ static enum errc found(struct preparation *self, struct err *err) {
     if (code == ERR_RESOURCE_EXISTS) {
         return err_set(err, ERR_UNAVAILABLE,
                        "this node has no store and no other node answers, but %s says that the "
-                       "region was founded before. Start the other nodes, or restore a backup. To "
+                       "region was founded before. Start the other nodes, restore a backup, or "
+                       "replace the site after `redoubt region retire`. To "
                        "begin an empty region, delete that record",
                        self->options->record);
+    }
+    if (code == OK && self->options->generation != 0) {
+        code = note_replacement(self->node.config, err);
     }
     if (code == OK) {
         code = local_node_bootstrap(&self->node, NULL, err);
@@ -281,12 +335,16 @@ static enum errc prepare(struct preparation *self, struct err *err) {
     enum errc code = learn_id(node, err);
 
     if (self->options->hold != NULL && access(self->options->hold, F_OK) == 0) {
+        if (code == OK) {
+            (void)!check_generation(self, has_store_folder(node), err); /* a restore may follow */
+        }
         return err_set(err, ERR_UNAVAILABLE, "this node is held while %s exists",
                        self->options->hold);
     }
     if (code == OK) {
         code = has_store(node, &is_stored, err);
     }
+    code = code == OK ? check_generation(self, is_stored, err) : code;
     if (code != OK) {
         return code;
     }
@@ -332,6 +390,10 @@ enum errc node_prepare(const struct config *config, const struct prepare_options
     struct preparation self = {.node.config = config, .options = options};
     enum errc code = read_nodes(&self, options->nodes, err);
 
+    /* A new claim has the size of the StatefulSet's template. The next upgrade tries again. */
+    if (code == OK && options->claim != NULL && kubernetes_claim_grow(options->claim, err) != OK) {
+        print(stderr, "redoubt: cannot enlarge the volume: %s\n", err->message);
+    }
     code = code == OK ? find_self(&self, err) : code;
     code = code == OK ? local_node_check_stopped(&self.node, err) : code;
     code = code == OK ? make_data(config->data, err) : code;

@@ -18,6 +18,8 @@ struct prepare_options {
     const char *nodes;  /* the peer listeners of all nodes, separated by commas */
     const char *record; /* see founding_record.h; without a record the node never founds a region */
     const char *hold;   /* The node waits while this file exists. May be NULL. */
+    const char *claim;  /* see kubernetes_claim_grow; may be NULL */
+    uint64_t generation; /* not 0 if the region replaces a lost site of the same name */
 };
 
 /* Blocks until the store is ready, or until SIGTERM or SIGINT arrives. Prints its progress. */

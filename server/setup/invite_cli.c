@@ -71,16 +71,14 @@ static const json_t *find_peer(const struct invite *invite, const char *region) 
 
 /* --- checking the request --- */
 
-/* A generation is a time, so that two sites that each invite a replacement choose different ones. A
- * name that has had a generation needs a later one, also after its removal. */
+/* A name that has had a generation needs a later one, also after its removal. */
 static void choose_generation(const struct invite *invite, struct guest *guest) {
-    const uint64_t known = (uint64_t)member_int(find_peer(invite, guest->region), "generation");
-    const uint64_t now_s = (uint64_t)world_wall_ms(world_system()) / 1000;
+    const json_t *row = find_peer(invite, guest->region);
 
     if (!guest->is_new_region) {
         guest->generation = tls_cert_generation(invite->config->peer_cert);
-    } else if (invite->replaces || known != 0) {
-        guest->generation = now_s > known ? now_s : known + 1;
+    } else if (invite->replaces || member_int(row, "generation") != 0) {
+        guest->generation = (uint64_t)lost_site_next_generation(row, world_wall_ms(world_system()));
     }
 }
 
@@ -206,7 +204,11 @@ static enum errc find_ca_key(struct invite *invite, struct err *err) {
                : err_set(err, ERR_INVALID_REQUEST,
                          "this machine does not have the authority's key (" SETUP_CA_KEY
                          "). Run this command on the region's first machine, or name the key with "
-                         "--ca-key");
+                         "--ca-key%s",
+                         invite->replaces && !invite->config->renews
+                             ? ". If another tool creates the certificates, as the Helm chart "
+                               "does, run `redoubt region retire REGION` instead"
+                             : "");
 }
 
 static enum errc find_own_address(struct invite *invite, struct err *err) {

@@ -72,6 +72,23 @@ enum errc lost_site_check(const struct overview *overview, const char *site, con
                      site, overview->region);
 }
 
+int64_t lost_site_next_generation(const json_t *row, int64_t now_ms) {
+    const int64_t known = member_int(row, "generation");
+
+    return now_ms / 1000 > known ? now_ms / 1000 : known + 1;
+}
+
+enum errc lost_site_retire(struct server *server, const json_t *row, int64_t generation,
+                           struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("region", member_text(row, "name"));
+
+    member_set(request, "addresses",
+               json_sprintf("%s%s", member_bool(row, "witness") ? WITNESS_PREFIX : "",
+                            member_text(row, "addresses")));
+    member_set(request, "generation", json_integer(generation));
+    return server_retry(server, "AddRegion", request, NULL, err);
+}
+
 void lost_site_describe(const struct overview *overview, const char *site) {
     const struct region_risks risks = overview_last_risks(overview, site);
     const struct overview_region *holder = judge_find_replicas(overview, site);

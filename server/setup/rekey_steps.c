@@ -9,6 +9,7 @@
 #include "model/json_guard.h"
 #include "server/cli/client_bundle.h"
 #include "server/cli/settings_cli.h"
+#include "server/setup/lost_site.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -173,18 +174,14 @@ static enum errc remove_node(struct rekey_run *run, const char *id, struct err *
 static enum errc retire_site(struct rekey_run *run, const char *site, struct err *err) {
     const json_t *row = rekey_plan_find_region(&run->plan, site);
     const int64_t known = member_int(row, "generation");
-    const int64_t started_s = run->plan.message.order.started_ms / 1000;
-    AUTO(json_text_release) json_t *request = MEMBERS("region", site);
+    const int64_t started_ms = run->plan.message.order.started_ms;
 
     if (row == NULL || member_bool(row, "removed") ||
-        (known >= started_s && !rekey_plan_knows_nodes_of(&run->plan, site))) {
+        (known >= started_ms / 1000 && !rekey_plan_knows_nodes_of(&run->plan, site))) {
         return OK;
     }
-    member_set(request, "addresses",
-               json_sprintf("%s%s", member_bool(row, "witness") ? WITNESS_PREFIX : "",
-                            member_text(row, "addresses")));
-    member_set(request, "generation", json_integer(known < started_s ? started_s : known + 1));
-    enum errc code = server_retry(&run->cli->server, "AddRegion", request, NULL, err);
+    const enum errc code =
+        lost_site_retire(&run->cli->server, row, lost_site_next_generation(row, started_ms), err);
 
     if (code == OK) {
         print(cli_notes(run->cli), "The machines of %s are refused from now on.\n", site);

@@ -130,7 +130,7 @@ static void check_sign_in(const uint8_t *data, size_t size) {
     struct err err;
     size_t n = 0;
 
-    if (web_discovery_read(data, size, "https://id.test", &endpoints, &err) == OK) {
+    if (web_discovery_read(data, size, "https://id.test", true, &endpoints, &err) == OK) {
         CHECK(web_place_is_url(endpoints.authorization) && web_place_is_url(endpoints.token));
     }
     if (web_provider_read(json, "providers.json", &provider, &err) == OK &&

@@ -20,7 +20,7 @@ from tools import leave_the_network
 HERE = pathlib.Path(__file__).resolve().parent
 PACKAGING = HERE.parents[1] / "packaging"
 SECONDS = 180
-VOLUMES = 50
+VOLUMES = 70
 CONDA = ("kubernetes-server", "kubernetes-node", "kubernetes-client", "kubernetes-helm", "coredns", "etcd")
 DEBS = ("containerd", "crun", "libyajl2", "containernetworking-plugins", "nftables", "libnftables1", "libnftnl11")
 REPOSITORY = "registry.example.org/redoubt"

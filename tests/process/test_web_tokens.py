@@ -25,11 +25,14 @@ def place(tmp_path_factory):
     key = issuer.documents["/keys"]["keys"][0]
     issuer.documents.update({"/id": {"keys": [key]}, "/twice": {"keys": [key, key]}, "/k8s": {"keys": [key]},
                              "/many": {"keys": [{**key, "kid": str(i), "x5c": ["A" * 2000]} for i in range(199)] + [key]}})
+    issuer.documents["/eks/.well-known/openid-configuration"] = {  # as on EKS, it has no token endpoint
+        "issuer": f"https://{issuer.host}/eks", "jwks_uri": f"https://{issuer.host}/id", "authorization_endpoint": "urn:kubernetes:programmatic"}
     issuer.redirects["/moved"] = f"https://{issuer.host}/elsewhere"
     (folder / "token").write_text(BEARER + "\n")
     (folder / "providers.json").write_text(json.dumps({"providers": [
         {"issuer": f"https://{name}.test", "account": ACCOUNT, "audiences": ["app"], "keys": f"https://{issuer.host}/{name}", "ca": "issuer/cert",
-         **({"bearer_token_file": "token"} if name in ("k8s", "moved") else {})} for name in ("moved", "k8s", "id", "twice", "many")]}))
+         **({"bearer_token_file": "token"} if name in ("k8s", "moved") else {})} for name in ("moved", "k8s", "id", "twice", "many")] + [
+        {"issuer": f"https://{issuer.host}/eks", "account": ACCOUNT, "audiences": ["app"], "ca": "issuer/cert"}]}))
     with Cluster(["us-east-1"]) as cluster:
         set_hosts(cluster.config("us-east-1"), f"{issuer.host}\nweb_providers = {folder / 'providers.json'}")
         cluster.start(env=clock.environment())
@@ -134,6 +137,10 @@ def test_a_session_stays_bounded(place):
 @pytest.mark.parametrize("name", ["twice.test", "many.test"])
 def test_key_sets(place, name):
     assert admitted(place, name)
+
+
+def test_discovery_finds_the_key_set(place):
+    assert admitted(place, f"{place.issuer.host}/eks")
 
 
 def test_a_user_agent_is_sent(place):

@@ -10,6 +10,7 @@
 #   nodeSecretPrefix  with tls.mode existing: pod N takes the TLS Secret PREFIX-N
 #   hold              numbers of pods that stay in their init container at their next start
 #   shrink            true: the nodes that a lower `nodes` takes away were removed from the region
+#   generation        the number from `redoubt region retire`, if the region replaces a lost one
 #   settings, service, peerService, persistence, resources, nodeSelector, tolerations, affinity,
 #   topologySpreadConstraints, podAnnotations, podLabels, serviceAccountAnnotations: merged over the values of these names below
 regions:
@@ -39,6 +40,8 @@ hooks:
 serviceAccounts:
   # The cluster's issuer, from `kubectl get --raw /.well-known/openid-configuration`. Empty: no sign-in.
   issuer: ""
+  # true: the keys come from the issuer's discovery document, which must be public, as on EKS. false: they come from the API server.
+  discovery: false
   # A role for each entry, which may read the secrets with these prefixes: web: {serviceAccount: NAMESPACE/NAME, read: [shop/]}
   roles: {}
   # Further entries of [identity] web_providers, such as the issuers of other clusters.
@@ -47,7 +50,8 @@ serviceAccounts:
 # The Service over all regions.
 endpoint:
   service: {type: ClusterIP, port: 7400, annotations: {}, loadBalancerSourceRanges: []}
-  # true: a pod leaves the Service while it is behind and another pod is current. The pods then need rights to pods; see rbac.yaml.
+  # true: a pod leaves the Service while it is behind and another pod is current. Regions of one node restart in turn.
+  # The pods then need rights to pods; see rbac.yaml.
   preferCurrent: true
   # Its names outside the cluster. They go into every API certificate, the Ingress and the route.
   hosts: []
@@ -100,6 +104,7 @@ peerService:
 
 persistence:
   size: 10Gi
+  initialSize: ""  # the size at the installation. Only tools that render the chart need it, once they raise `size`
   storageClass: ""  # empty: the cluster's default
 
 resources:
@@ -140,10 +145,14 @@ readinessProbe: {periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2}
 minReadySeconds: 5
 # true: upgrade even if that restarts a pod while another pod or region is down. Set it for a single upgrade only.
 restartDegraded: false
+# A deleted pod that is its region's only one serves at most this long while it waits for the other regions.
+turnSeconds: 86400
 # A pod that is deleted serves so long, until Services have dropped it. Kubernetes 1.30 and newer.
 preStopSeconds: 5
 
 metrics:
+  # The label `job`, which begins with redoubt/ and tells deployments apart. Empty: redoubt/NAMESPACE/RELEASE, or redoubt if both are named so.
+  job: ""
   # For the Prometheus Operator. Choose one of the two.
   serviceMonitor: {enabled: false, interval: 15s, labels: {}}
   podMonitor: {enabled: false, interval: 15s, labels: {}}

@@ -32,7 +32,7 @@ groups:
       - alert: RedoubtNodeDown
         expr: |
           (redoubt:node and on (job, instance) up == 0)
-          or on (job, instance) up{job="redoubt"} == 0
+          or on (job, instance) up{job=~"redoubt(/.+)?"} == 0
         for: 2m
         labels:
           severity: warning

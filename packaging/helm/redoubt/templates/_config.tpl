@@ -30,10 +30,16 @@
 {{- end -}}
 {{- end -}}
 
+{{- /* A site that replaces the first home has no identities. It asks another site, which knows where they have moved. */ -}}
+{{- $home := include "redoubt.home" .top -}}
+{{- if and $region.generation (eq $home $region.name) -}}
+{{- range $name, $address := $peers }}{{ if and (eq $home $region.name) (not (hasPrefix "witness@" $address)) }}{{ $home = $name }}{{ end }}{{ end -}}
+{{- end -}}
+
 {{- $sections := dict
       "node" (dict "region" $region.name "data" "/var/lib/redoubt/data")
       "api" $api
-      "identity" (dict "home" (include "redoubt.home" .top))
+      "identity" (dict "home" $home)
       "keys" (dict "root_key" "/run/redoubt/root.key")
       "peer" (dict "renew" false "listen" (printf "%s:7500" $any) "address" (printf "%s:7500" $host)
                    "ca" (printf "%s/ca.crt" $own) "cert" (printf "%s/tls.crt" $own) "key" (printf "%s/tls.key" $own))

@@ -41,6 +41,28 @@
 {{- if and (include "redoubt.endpointValues" . | fromJson).preferCurrent (gt (len (include "redoubt.sites" . | fromJson).list) 1) }}true{{ end -}}
 {{- end -}}
 
+{{/*
+The size in a region's template of claims. Kubernetes refuses to change it, so it stays as it was at first, and every revision can be rolled back to.
+The annotation has kept the spelling, because Kubernetes turns 1.5Ti into 1536Gi.
+*/}}
+{{- define "redoubt.initialSize" -}}
+{{- with lookup "apps/v1" "StatefulSet" .top.Release.Namespace .region.set -}}
+{{- dig "metadata" "annotations" "redoubt/size" (first .spec.volumeClaimTemplates).spec.resources.requests.storage . -}}
+{{- else -}}
+{{- .region.persistence.initialSize | default .region.persistence.size -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The size of a region's claims if it is not that of the template, and otherwise empty. */}}
+{{- define "redoubt.grownSize" -}}
+{{- if ne .region.persistence.size (include "redoubt.initialSize" .) }}{{ .region.persistence.size }}{{ end -}}
+{{- end -}}
+
+{{/* The ConfigMap that records the founding of a region. A site that replaces a lost one is founded anew. */}}
+{{- define "redoubt.foundingRecord" -}}
+{{ .set }}-founded{{ with .generation }}-{{ int64 . }}{{ end }}
+{{- end -}}
+
 {{- define "redoubt.commonEndpoint" -}}
 {{- $service := (include "redoubt.endpointValues" . | fromJson).service -}}
 {{- include "redoubt.endpoint" (dict "top" . "region" (dict "set" (include "redoubt.fullname" .) "service" $service)) -}}
@@ -92,7 +114,10 @@ A node's id ends with the number of its pod.
 {{- $list := list -}}
 {{- range $i := until (int $region.nodes) -}}
 {{- $node := printf "%s%d.%s.redoubt" (sha256sum $region.name | trunc 15) $i $region.name -}}
-{{- $list = append $list (dict "secret" (printf "%s-%d" $region.nodeSecretPrefix $i) "names" (list $node (printf "%s%s.redoubt" (empty $region.witness | ternary "" "witness.") $region.name)) "addresses" list) -}}
+{{- $label := printf "%s%s" (empty $region.witness | ternary "" "witness.") $region.name -}}
+{{- $names := list $node (printf "%s.redoubt" $label) -}}
+{{- with $region.generation }}{{ $names = append $names (printf "%d.%s.redoubt-site" (int64 .) $label) }}{{ end -}}
+{{- $list = append $list (dict "secret" (printf "%s-%d" $region.nodeSecretPrefix $i) "names" $names "addresses" list) -}}
 {{- end -}}
 {{- if and .top.Values.tls.api (not $region.apiSecret) (not $region.witness) -}}
 {{- $names := list -}}

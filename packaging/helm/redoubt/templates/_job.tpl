@@ -36,10 +36,9 @@ volumeMounts:
   - {name: files, mountPath: /etc/redoubt, readOnly: true}
 {{- end -}}
 
-{{/* The parts of a pod's spec that the hooks and the test share. */}}
+{{/* The parts of a pod's spec that the Jobs and the test share. */}}
 {{- define "redoubt.hookPod" -}}
 {{- $first := concat (include "redoubt.sites" . | fromJson).list (include "redoubt.regions" . | fromJson).list | first -}}
-restartPolicy: Never
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
 {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" }}
@@ -55,36 +54,52 @@ volumes:
         - secret: {name: {{ $first.set }}-api, optional: true, items: [{key: ca.crt, path: ca.crt}]}
 {{- end -}}
 
-{{/* The metadata of a hook: (dict "top" $ "name" SUFFIX "events" TEXT "weight" N). A hook that has failed stays until the next one, for its log. */}}
+{{/* The pod template of a Job, which runs "steps" in turn: (dict "top" $ "name" NAME "steps" LIST), with "account" and "restart" if it needs them. */}}
+{{- define "redoubt.jobPod" -}}
+metadata:
+  labels: {redoubt/job: {{ .name }}}
+spec:
+  {{- with .account }}
+  serviceAccountName: {{ . }}
+  {{- else }}
+  automountServiceAccountToken: false
+  {{- end }}
+  restartPolicy: {{ .restart | default "Never" }}
+  {{- include "redoubt.hookPod" .top | nindent 2 }}
+  {{- with initial .steps }}
+  initContainers:
+    {{- range . }}
+    - {{ indent 6 . | trim }}
+    {{- end }}
+  {{- end }}
+  containers:
+    - {{ last .steps | indent 6 | trim }}
+{{- end -}}
+
+{{/* The metadata of a hook: (dict "top" $ "name" NAME "events" TEXT "weight" N). */}}
 {{- define "redoubt.hookMetadata" -}}
-{{ include "redoubt.metadata" (dict "top" .top "name" (printf "%s-%s" (include "redoubt.fullname" .top) .name)) }}
+{{ include "redoubt.metadata" . }}
 annotations:
   helm.sh/hook: {{ .events }}
   helm.sh/hook-weight: {{ .weight | default 0 | quote }}
   helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end -}}
 
-{{/* A service account that exists only while its hook runs: what redoubt.hookMetadata takes, with "rules". */}}
-{{- define "redoubt.hookAccount" -}}
-{{- $name := printf "%s-%s" (include "redoubt.fullname" .top) .name }}
-{{- $metadata := include "redoubt.hookMetadata" (merge (dict "weight" -1) .) }}
+{{/*
+A Job that is a hook: what redoubt.jobPod takes, with "events" and "tries". Its name is new each time, because `kubectl apply` would neither change nor
+repeat an existing Job. A Job that has failed stays for a day, for its log.
+*/}}
+{{- define "redoubt.hookJob" }}
+{{- $name := printf "%s-%s-%s" (include "redoubt.fullname" .top) .name (randAlphaNum 6 | lower) }}
 ---
-apiVersion: v1
-kind: ServiceAccount
+apiVersion: batch/v1
+kind: Job
 metadata:
-  {{- $metadata | nindent 2 }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  {{- $metadata | nindent 2 }}
-rules: {{ toJson .rules }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  {{- $metadata | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
-subjects:
-  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ .top.Release.Namespace | quote }}}
-{{- end -}}
+  {{- include "redoubt.hookMetadata" (dict "top" .top "name" $name "events" .events) | nindent 2 }}
+spec:
+  backoffLimit: {{ sub .tries 1 }}
+  activeDeadlineSeconds: 3600
+  ttlSecondsAfterFinished: 86400
+  template:
+    {{- include "redoubt.jobPod" . | nindent 4 }}
+{{- end }}

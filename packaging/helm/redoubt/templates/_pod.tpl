@@ -13,6 +13,12 @@ env:
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
   - name: REDOUBT_CONFIG
     value: /etc/redoubt/$(POD_NAME).conf
+  {{- if $.isInit }}
+  - name: CLAIM_SIZE
+    valueFrom: {configMapKeyRef: {name: {{ $.region.set }}, key: claim-size}}
+  - name: REDOUBT_CLAIM
+    value: data-$(POD_NAME)=$(CLAIM_SIZE)
+  {{- end }}
   {{- with .extraEnv }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
@@ -34,6 +40,8 @@ volumeMounts:
 {{- $selector := include "redoubt.selector" $both }}
 {{- $others := dict "matchLabels" (fromYaml $selector) }}
 {{- $hasLabels := and (not $region.witness) (not (empty (include "redoubt.prefersCurrent" $top))) }}
+{{- $local := printf "http://%s:7700/readyz" ($top.Values.ipv6 | ternary "[::1]" "127.0.0.1") }}
+{{- $stopSeconds := add $top.Values.preStopSeconds 30 }}
 {{- $nodes := list }}
 {{- range until 5 }}
 {{- $nodes = append $nodes (printf "%s-%d.%s:7500" $region.set . $region.domain) }}
@@ -41,8 +49,9 @@ volumeMounts:
 {{- with $region -}}
 metadata:
   labels:
-    {{- /* The container `label` changes the last two. */}}
-    {{- $labels := $hasLabels | ternary (dict "redoubt/current" "false" "redoubt/serves" "true") dict }}
+    {{- /* The container `label` changes these two. Every pod has the first, so that the Service can begin to select by it at any time. */}}
+    {{- $labels := dict "redoubt/serves" "true" }}
+    {{- if $hasLabels }}{{ $_ := set $labels "redoubt/current" "false" }}{{ end }}
     {{- merge (fromYaml $selector) $labels .podLabels | toYaml | nindent 4 }}
   annotations:
     {{- $checksum := include "redoubt.config" (dict "top" $top "region" . "number" 0) }}
@@ -52,7 +61,7 @@ spec:
   serviceAccountName: {{ .set }}
   automountServiceAccountToken: false
   enableServiceLinks: false
-  terminationGracePeriodSeconds: {{ add $top.Values.preStopSeconds 30 }}
+  terminationGracePeriodSeconds: {{ add $stopSeconds ($hasLabels | ternary (dig "turnSeconds" 86400 $top.Values.AsMap) 0) }}
   securityContext:
     {{- toYaml $top.Values.podSecurityContext | nindent 4 }}
   {{- with $top.Values.imagePullSecrets }}
@@ -99,8 +108,11 @@ spec:
         - --config=$(REDOUBT_CONFIG)
         - --nodes={{ join "," $nodes }}
         - --hold=/etc/redoubt/$(POD_NAME).hold
-        - --record=configmap:{{ .set }}-founded
-      {{- include "redoubt.container" $both | nindent 6 }}
+        - --record=configmap:{{ include "redoubt.foundingRecord" . }}
+        {{- with .generation }}
+        - --generation={{ int64 . }}
+        {{- end }}
+      {{- include "redoubt.container" (merge (dict "isInit" true) $both) | nindent 6 }}
         - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
   containers:
     - name: redoubt
@@ -114,26 +126,33 @@ spec:
         - {name: metrics, containerPort: 7700}
       {{- /* With Parallel, Kubernetes may go on with an update before minReadySeconds have passed, but never before the pod is ready. */}}
       {{- $delay := dict "initialDelaySeconds" $top.Values.minReadySeconds }}
+      {{- $kill := dict "terminationGracePeriodSeconds" $stopSeconds }}
       {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
       {{ $probe }}:
-        {{- merge (dict "httpGet" (dict "path" $path "port" "metrics")) (get $top.Values $probe) (eq $probe "readinessProbe" | ternary $delay dict) | toYaml | nindent 8 }}
+        {{- merge (dict "httpGet" (dict "path" $path "port" "metrics")) (get $top.Values $probe) (eq $probe "readinessProbe" | ternary $delay $kill) | toYaml | nindent 8 }}
       {{- end }}
-      {{- if and $top.Values.preStopSeconds (semverCompare ">=1.30.0-0" $top.Capabilities.KubeVersion.Version) }}
+      {{- if $hasLabels }}
+      lifecycle:
+        preStop: {exec: {command: [redoubt, node, await-turn, "--url={{ $local }}", --seconds={{ $top.Values.preStopSeconds }}]}}
+      {{- else if and $top.Values.preStopSeconds (semverCompare ">=1.30.0-0" $top.Capabilities.KubeVersion.Version) }}
       lifecycle:
         preStop: {sleep: {seconds: {{ $top.Values.preStopSeconds }}}}
       {{- end }}
       {{- include "redoubt.container" $both | nindent 6 }}
-        {{- if and (include "redoubt.issuer" $top) (not .witness) }}
+        {{- if and (include "redoubt.issuer" $top) (not $top.Values.serviceAccounts.discovery) (not .witness) }}
         - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
         {{- end }}
     {{- if $hasLabels }}
-    {{- $url := printf "--url=http://%s:7700/readyz?current" ($top.Values.ipv6 | ternary "[::1]" "127.0.0.1") }}
-    {{- $words := list "node" "label" "--pod=$(POD_NAME)" (printf "--release=%s" $top.Release.Name) $url }}
+    {{- $names := list }}
+    {{- range (include "redoubt.regions" $top | fromJson).list }}{{ $names = append $names .name }}{{ end }}
+    {{- $words := list "node" "label" "--pod=$(POD_NAME)" (printf "--release=%s" $top.Release.Name) (printf "--url=%s?current" $local)
+                       (printf "--regions=%s" (join "," $names)) "--force-file=/etc/redoubt/restart-degraded" }}
     - {{ include "redoubt.command" (dict "top" $top "name" "label" "args" $words) | indent 6 | trim }}
       env:
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
       volumeMounts:
+        - {name: config, mountPath: /etc/redoubt, readOnly: true}
         - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
     {{- end }}
   volumes:

@@ -17,15 +17,22 @@
   {{- if and .witness (or (ne (int .nodes) 1) (eq .name (include "redoubt.home" $))) }}
     {{- fail (printf "The witness %s must have one node, and cannot be identityHome." .name) }}
   {{- end }}
+  {{- if and .generation (not $.Values.peers) (lt (len (include "redoubt.sites" $ | fromJson).list) 2) (not .witness) }}
+    {{- fail (printf "Region %s has a generation, but no other site from which it could get its data." .name) }}
+  {{- end }}
   {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace .set }}
     {{- if and (gt (int .spec.replicas) (int $region.nodes)) (not $region.shrink) }}
       {{- fail (printf "Region %s has %d nodes, and would lose its majority or its margin with %d. Run `redoubt node remove` for each pod that goes, then set shrink: true for the region." $region.name (int .spec.replicas) (int $region.nodes)) }}
     {{- end }}
     {{- $pod := include "redoubt.pod" (dict "top" $ "region" $region) }}
     {{- $restarts := ne (sha256sum $pod) (dig "metadata" "annotations" "checksum/pod" "" .) }}
-    {{- $size := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
-    {{- if and $restarts (not (has $region.persistence.size (list $size (dig "metadata" "annotations" "redoubt/size" "" .)))) }}
-      {{- fail (printf "This upgrade would both restart the pods of %s and resize their volumes from %s. Change persistence.size in an upgrade of its own." $region.name $size) }}
+    {{- $generation := dig "metadata" "annotations" "redoubt/generation" "0" . }}
+    {{- if ne $generation ($region.generation | default 0 | int64 | toString) }}
+      {{- fail (printf "The pods of %s are of generation %s. Keep that value. To replace a lost region, first delete the StatefulSet %s and its claims." $region.name $generation $region.set) }}
+    {{- end }}
+    {{- $selected := dig "spec" "selector" dict (lookup "v1" "Service" $.Release.Namespace (include "redoubt.fullname" $)) }}
+    {{- if and (include "redoubt.prefersCurrent" $) $selected (not (hasKey $selected "redoubt/serves")) (not $region.witness) (not (hasKey .spec.template.metadata.labels "redoubt/serves")) }}
+      {{- fail (printf "The pods of %s are from a former chart, and this upgrade would take them all out of the Service. Upgrade with the former values first, and add regions or turn endpoint.preferCurrent on afterwards." $region.name) }}
     {{- end }}
     {{- if and $restarts (lt (int (dig "status" "readyReplicas" 0 .)) (int .spec.replicas)) (not $.Values.restartDegraded) }}
       {{- /* Kubernetes replaces the pods from the highest number down. That is safe if it reaches every pod that is down before a ready one. */}}

@@ -12,9 +12,15 @@ data:
   {{- end }}
   {{- with include "redoubt.issuer" $ }}
   {{- $files := "/var/run/secrets/kubernetes.io/serviceaccount" }}
-  {{- $provider := dict "issuer" . "account" $.Values.credentials.account "audiences" (list "sts.amazonaws.com")
-                        "keys" "https://kubernetes.default.svc/openid/v1/jwks" "ca" (print $files "/ca.crt") "bearer_token_file" (print $files "/token") }}
+  {{- $provider := dict "issuer" . "account" $.Values.credentials.account "audiences" (list "sts.amazonaws.com") }}
+  {{- if not $.Values.serviceAccounts.discovery }}
+  {{- $provider = merge $provider (dict "keys" "https://kubernetes.default.svc/openid/v1/jwks" "ca" (print $files "/ca.crt") "bearer_token_file" (print $files "/token")) }}
+  {{- end }}
   providers.json: {{ dict "providers" (prepend ($.Values.serviceAccounts.otherProviders | default list) $provider) | toJson | quote }}
+  {{- end }}
+  claim-size: {{ include "redoubt.grownSize" (dict "top" $ "region" .) | quote }}
+  {{- if $.Values.restartDegraded }}
+  restart-degraded: ""
   {{- end }}
   {{- range uniq (.hold | default list) }}
   {{ $region.set }}-{{ . }}.hold: ""

@@ -1,6 +1,11 @@
 {{/* No label `region` is added: the metrics use it for the other region. */}}
+{{- /* The alerts take a job for one deployment, so each release needs its own. */}}
+{{- $own := printf "redoubt/%s/%s" .Release.Namespace .Release.Name }}
+{{- $job := .Values.metrics.job | default (eq $own "redoubt/redoubt/redoubt" | ternary "redoubt" $own) }}
+{{- $alerts := .Files.Get "files/alerts.yml" }}
 {{- range $kind, $monitor := dict "ServiceMonitor" .Values.metrics.serviceMonitor "PodMonitor" .Values.metrics.podMonitor }}
 {{- if .enabled }}
+{{- $alerts = replace "absent(redoubt:node)" (printf "absent(redoubt:node{job=%q})" $job) $alerts }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: {{ $kind }}
@@ -10,7 +15,6 @@ metadata:
   labels:
     {{- merge (include "redoubt.labels" $ | fromYaml) .labels | toYaml | nindent 4 }}
 spec:
-  jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
       app.kubernetes.io/name: redoubt
@@ -21,6 +25,7 @@ spec:
       # A pod's name outlives its address.
       relabelings:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+        - {action: replace, replacement: {{ quote $job }}, targetLabel: job}
 {{- end }}
 {{- end }}
 {{- with .Values.metrics.prometheusRule }}
@@ -33,6 +38,6 @@ metadata:
   namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- merge (include "redoubt.labels" $ | fromYaml) .labels | toYaml | nindent 4 }}
-spec: {{ $.Files.Get "files/alerts.yml" | fromYaml | toJson }}
+spec: {{ fromYaml $alerts | toJson }}
 {{- end }}
 {{- end }}

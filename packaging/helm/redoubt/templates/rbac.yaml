@@ -1,5 +1,5 @@
-{{/* The init container of a region's first pod records that it has founded the region. It may write that one ConfigMap.
-The container `label` changes the labels of its own pod, and looks at those of the others. */}}
+{{/* The init container of a region's first pod records that it has founded the region. It may write that one ConfigMap. It also
+enlarges a new claim. The container `label` changes the labels of its own pod, and looks at those of the others. */}}
 {{- range $region := (include "redoubt.regions" . | fromJson).list }}
 {{- $metadata := include "redoubt.metadata" (dict "top" $ "region" . "name" .set) }}
 ---
@@ -19,8 +19,11 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [{{ .set }}-founded]
+    resourceNames: [{{ include "redoubt.foundingRecord" . }}]
     verbs: [create, patch]
+  {{- if include "redoubt.grownSize" (dict "top" $ "region" .) }}
+  - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch], resourceNames: [{{ range until 5 }}data-{{ $region.set }}-{{ . }}, {{ end }}]}
+  {{- end }}
   {{- if and (include "redoubt.prefersCurrent" $) (not .witness) }}
   - {apiGroups: [""], resources: [pods], verbs: [list]}
   - {apiGroups: [""], resources: [pods], verbs: [patch], resourceNames: [{{ range until 5 }}{{ $region.set }}-{{ . }}, {{ end }}]}

@@ -2,6 +2,7 @@
 {{- $both := dict "top" $ "region" . }}
 {{- $selector := include "redoubt.selector" $both }}
 {{- $pod := include "redoubt.pod" $both }}
+{{- $size := include "redoubt.initialSize" $both }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -9,13 +10,16 @@ metadata:
   {{- include "redoubt.metadata" (dict "top" $ "region" . "name" .set) | nindent 2 }}
   annotations:
     checksum/pod: {{ sha256sum $pod | quote }}  # tells checks.yaml whether an upgrade restarts the pods
-    redoubt/size: {{ .persistence.size | quote }}  # This keeps the spelling, because Kubernetes turns 1.5Ti into 1536Gi
+    redoubt/size: {{ quote $size }}
+    redoubt/generation: {{ .generation | default 0 | int64 | quote }}
 spec:
   replicas: {{ .nodes }}
   serviceName: {{ .set }}-nodes
   # No pod is ready without a majority, so all start at once. Updates still go one pod at a time, but do not wait
   # for a pod with a lower number that is down. checks.yaml refuses such an upgrade.
   podManagementPolicy: Parallel
+  # The hooks of a former chart may have left a partition.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   minReadySeconds: {{ $.Values.minReadySeconds }}
   selector:
     matchLabels:
@@ -34,7 +38,7 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ .persistence.size | quote }}
+            storage: {{ quote $size }}
 {{- if and $.Values.podDisruptionBudget.enabled (gt (int .nodes) 1) }}
 ---
 apiVersion: policy/v1

@@ -171,7 +171,7 @@ static void test_discovery(void **state) {
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         (void)snprintf(text, sizeof(text), format, rows[i][0], rows[i][1]);
         const enum errc code = web_discovery_read(quoted(text, room), strlen(text),
-                                                  "https://id.test", &endpoints, &err);
+                                                  "https://id.test", true, &endpoints, &err);
         if (rows[i][2] == NULL) {
             assert_int_equal(code, OK);
             assert_string_equal(endpoints.scopes, "openid email");
