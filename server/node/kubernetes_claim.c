@@ -1,7 +1,6 @@
 #include "server/node/kubernetes_claim.h"
 
 #include "base/print.h"
-#include "server/command/members.h"
 #include "server/node/kubernetes_api.h"
 
 #include <stdlib.h>
@@ -30,9 +29,11 @@ enum errc kubernetes_claim_grow(const char *claim, struct err *err) {
     }
     enum errc code = kubernetes_call((struct kubernetes_call){.ret = &present}, err,
                                      "persistentvolumeclaims/%.*s", len, claim);
+    const char *asked = "0";
 
-    if (code != OK ||
-        bytes_of(member_text(present, "spec.resources.requests.storage")) >= bytes_of(size)) {
+    (void)json_unpack(present, "{s:{s:{s:{s:s}}}}", "spec", "resources", "requests", "storage",
+                      &asked);
+    if (code != OK || bytes_of(asked) >= bytes_of(size)) {
         return code == ERR_RESOURCE_NOT_FOUND ? OK : code;
     }
     json_t *patch =

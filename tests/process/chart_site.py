@@ -128,14 +128,14 @@ class Site:
                  text=json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
 
 
-@pytest.fixture(scope="module")
-def programs():
+@pytest.fixture(name="programs", scope="module")
+def find_programs():
     """These are installed before the cluster takes the process off the network."""
     return find_installed("bin/python", "boto3", "python"), find_controller(), find_installed("bin/helm", "kubernetes-helm=4.2.0")
 
 
-@pytest.fixture(scope="module")
-def site(programs):
+@pytest.fixture(name="site", scope="module")
+def start_site(programs):
     tools = installed_client("helm")
     find_aws_cli()
     with Kubernetes() as cluster:

@@ -6,6 +6,7 @@ resources are checked by their schemas.
 import base64
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -17,7 +18,7 @@ import urllib.request
 import pytest
 
 from chart_site import CHART, EAST, ISSUER, SECTIONS, SPACE, WEST, Application, external_secrets, put, release, values_blocks, wait_serving
-from chart_site import programs, site  # noqa: F401
+from chart_site import find_programs, start_site  # noqa: F401
 from cluster import BINARY, eventually
 from kubernetes import SECONDS
 
@@ -123,7 +124,8 @@ def test_values_of_the_page_that_need_operators(site):
 def test_each_release_has_its_own_job(site):
     def job_in(space, **more):
         objects = site.render({"metrics": {"serviceMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}, **more}}, f"--namespace={space}")
-        [job] = [row["replacement"] for row in objects["ServiceMonitor", "redoubt"]["spec"]["endpoints"][0]["relabelings"] if row["targetLabel"] == "job"]
+        [job] = [row["replacement"] for row in objects["ServiceMonitor", "redoubt"]["spec"]["endpoints"][0]["relabelings"]
+                 if row["targetLabel"] == "job"]
         rules = "".join(rule["expr"] for group in objects["PrometheusRule", "redoubt"]["spec"]["groups"] for rule in group["rules"])
         assert re.fullmatch(re.search(r'up\{job=~"(.*?)"', rules)[1], job) and f'absent(redoubt:node{{job="{job}"}})' in rules
         return job
@@ -135,6 +137,15 @@ def test_the_keys_come_from_the_issuer(site):
     [provider] = json.loads(objects["ConfigMap", EAST]["data"]["providers.json"])["providers"]
     assert set(provider) == {"issuer", "account", "audiences"}
     assert "service-account" not in json.dumps(objects["StatefulSet", EAST]["spec"]["template"]["spec"]["containers"])
+
+
+def test_running_pods_stay_in_the_service(site):
+    """The pods of any values have the labels by which the Service selects under all others."""
+    two = [{"name": "us-east-1", "nodes": 3}, {"name": "eu-west-1", "nodes": 1}]
+    renderings = [site.render(values) for values in ({}, {"regions": two}, {"regions": two, "endpoint": {"preferCurrent": False}})]
+    for before, after in itertools.permutations(renderings, 2):
+        labels = before["StatefulSet", EAST]["spec"]["template"]["metadata"]["labels"]
+        assert after["Service", "redoubt"]["spec"]["selector"].items() <= labels.items()
 
 
 def test_no_role_reaches_secrets_or_workloads(site):

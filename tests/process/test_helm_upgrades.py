@@ -11,7 +11,7 @@ import time
 import pytest
 
 from chart_site import CHART, EAST, ISSUER, SECTIONS, SPACE, WEST, Application, clear, external_secrets, put, values_blocks, wait_serving
-from chart_site import programs, site  # noqa: F401
+from chart_site import find_programs, start_site  # noqa: F401
 from cluster import BINARY, eventually
 from kubernetes import REPOSITORY, SECONDS
 from releases import OF_LEVEL_12, RELEASES, ROOT
@@ -72,7 +72,8 @@ class Renderer(Helm):
         redoubt("region", "ca", "--cert", "own-ca.crt", "--key", "own-ca.key")
         redoubt("user", "init", "--out", "credentials")
         key_id, key, _ = (self.site.folder / "credentials").read_text().splitlines()[-1].split()
-        secret("redoubt-credentials", "--from-file=credentials", f"--from-literal=AWS_ACCESS_KEY_ID={key_id}", f"--from-literal=AWS_SECRET_ACCESS_KEY={key}")
+        secret("redoubt-credentials", "--from-file=credentials", f"--from-literal=AWS_ACCESS_KEY_ID={key_id}",
+               f"--from-literal=AWS_SECRET_ACCESS_KEY={key}")
         signer = ("--ca-cert", "own-ca.crt", "--ca-key", "own-ca.key")
         for name in NAMES:
             redoubt("key", "init", "--out", f"{name}.key")
@@ -80,7 +81,8 @@ class Renderer(Helm):
             orders = {f"node-{i}": ("cert", "--region", name, "--node", f"{NAMES.index(name) + 1}{i:015}") for i in range(3)}
             for suffix, order in (orders | {"api": ("api-cert", "--host", f"redoubt.redoubt.svc,redoubt-{name}.redoubt.svc")}).items():
                 redoubt("region", *order, *signer, "--cert", f"{name}-{suffix}.crt", "--key", f"{name}-{suffix}.key")
-                secret(f"redoubt-{name}-{suffix}", "--from-file=ca.crt=own-ca.crt", *(f"--from-file=tls.{end}={name}-{suffix}.{end}" for end in ("crt", "key")))
+                secret(f"redoubt-{name}-{suffix}", "--from-file=ca.crt=own-ca.crt",
+                       *(f"--from-file=tls.{end}={name}-{suffix}.{end}" for end in ("crt", "key")))
         for space in (SPACE, "shop"):
             self.site.run("kubectl", "create", "configmap", "redoubt-ca", f"--namespace={space}", "--from-file=ca.crt=own-ca.crt")
         self.values = {"tls": {"mode": "existing"}, "credentials": {"existingSecret": "redoubt-credentials"},
@@ -88,7 +90,8 @@ class Renderer(Helm):
 
     def interrupt(self, **changes):
         if "regions" in changes:
-            changes["regions"] = [{**row, "rootKeySecret": f"{row['name']}-root-key", "apiSecret": f"redoubt-{row['name']}-api"} for row in changes["regions"]]
+            changes["regions"] = [{**row, "rootKeySecret": f"{row['name']}-root-key", "apiSecret": f"redoubt-{row['name']}-api"}
+                                  for row in changes["regions"]]
         self.site.run("kubectl", "apply", "--filename=-", text=self.site.run(*self.words("template", **changes), "--skip-tests"))
 
     time_out = interrupt
@@ -219,7 +222,8 @@ def test_a_lost_region_is_replaced(site, programs, tool):
     application = start_reading(site, programs)
     retire, delete, _ = re.findall(r"(?m)^    \$ (.*)", SECTIONS["Replace a lost region"])
     assert "is not lost" in site.enter(retire)[0]
-    site.type(f"kubectl delete pvc -l app.kubernetes.io/component={NAMES[0]} --wait=false && kubectl delete pod -l app.kubernetes.io/component={NAMES[0]}")
+    lost = f"--selector=app.kubernetes.io/component={NAMES[0]}"
+    site.type(f"kubectl delete pvc {lost} --wait=false && kubectl delete pod {lost}")
     site.wait_log(f"{EAST}-0", "redoubt region retire")
     put(site, "s2")
     assert "redoubt region retire" in site.enter(f"kubectl exec redoubt-us-west-2-0 -- redoubt invite {NAMES[0]}=new --replace")[0]

@@ -25,7 +25,7 @@ def place(tmp_path_factory):
     key = issuer.documents["/keys"]["keys"][0]
     issuer.documents.update({"/id": {"keys": [key]}, "/twice": {"keys": [key, key]}, "/k8s": {"keys": [key]},
                              "/many": {"keys": [{**key, "kid": str(i), "x5c": ["A" * 2000]} for i in range(199)] + [key]}})
-    issuer.documents["/eks/.well-known/openid-configuration"] = {  # as on EKS, it has no token endpoint
+    issuer.documents["/eks/.well-known/openid-configuration"] = {  # a cluster has no token endpoint
         "issuer": f"https://{issuer.host}/eks", "jwks_uri": f"https://{issuer.host}/id", "authorization_endpoint": "urn:kubernetes:programmatic"}
     issuer.redirects["/moved"] = f"https://{issuer.host}/elsewhere"
     (folder / "token").write_text(BEARER + "\n")
