@@ -16,8 +16,8 @@ struct kubernetes_call {
     json_t **ret; /* if not NULL, it receives the owned response, and releases its former value */
 };
 
-/* The path is relative to the pod's namespace. A 404 is ERR_RESOURCE_NOT_FOUND, and
- * a 409 is ERR_RESOURCE_EXISTS. ERR_UNAVAILABLE means that a later attempt may succeed. */
+/* The path is relative to the pod's namespace. A 404 is ERR_RESOURCE_NOT_FOUND, and a 409 is
+ * ERR_RESOURCE_EXISTS. ERR_UNAVAILABLE means that a later attempt may succeed. */
 MUSTCHECK enum errc kubernetes_call(struct kubernetes_call call, struct err *err, const char *fmt,
                                     ...) PRINTF_LIKE(3, 4);
 

@@ -70,7 +70,7 @@ class Renderer(Helm):
         def secret(name, *sources):
             self.site.run("kubectl", "create", "secret", "generic", name, f"--namespace={SPACE}", *sources)
         redoubt("region", "ca", "--cert", "own-ca.crt", "--key", "own-ca.key")
-        redoubt("user", "init", "--out", "credentials")
+        redoubt("user", "init", "--out", "credentials", "--account", "123456789012")
         key_id, key, _ = (self.site.folder / "credentials").read_text().splitlines()[-1].split()
         secret("redoubt-credentials", "--from-file=credentials", f"--from-literal=AWS_ACCESS_KEY_ID={key_id}",
                f"--from-literal=AWS_SECRET_ACCESS_KEY={key}")
@@ -86,7 +86,7 @@ class Renderer(Helm):
         for space in (SPACE, "shop"):
             self.site.run("kubectl", "create", "configmap", "redoubt-ca", f"--namespace={space}", "--from-file=ca.crt=own-ca.crt")
         self.values = {"tls": {"mode": "existing"}, "credentials": {"existingSecret": "redoubt-credentials"},
-                       "hooks": {"credentialsSecret": "redoubt-credentials"}}
+                       "hooks": {"credentialsSecret": "redoubt-credentials", "caSecret": f"{EAST}-api"}}
 
     def interrupt(self, **changes):
         if "regions" in changes:

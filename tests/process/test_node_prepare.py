@@ -97,6 +97,21 @@ def test_a_region_is_founded_once(region, lost):
     assert waiting.wait(SECONDS) == 0
 
 
+def test_a_successor_takes_no_volume_of_the_lost_site(region):
+    successor = [*region.words(0)[:-1], "founded-7", "--generation", "7"]
+    region.run(*region.words(0))
+    stop(region.start(successor, "lacks generation 7"))
+    region.certify(0, "--node", f"{0xa0:016x}", "--generation", "7")
+    stop(region.start(successor, "Delete the volume"))
+    shutil.rmtree(region.folder / "data-0")
+    assert "another region in [identity] home" in region.run(*successor, status=1)
+    with open(region.folder / "0.conf", "a") as config:
+        config.write("[identity]\nhome = eu-west-1\n[peers]\neu-west-1 = 127.0.0.1:1\n")
+    assert "has founded" in region.run(*successor)
+    assert "has its store" in region.run(*successor)
+    stop(region.start(region.words(0), "Set the region's generation again"))
+
+
 def test_a_founding_that_was_cut_short_goes_on(region):
     (region.folder / "data-0").mkdir(0o700)
     for name in ("data-0/founding", "founded"):

@@ -35,6 +35,8 @@ hooks:
   credentialsSecret: ""
   # The first region's URL, if its apiSecret lacks the name of its Service.
   endpoint: ""
+  # A Secret whose ca.crt vouches for the first region's apiSecret. Empty: the public authorities do.
+  caSecret: ""
 
 # Lets pods sign in with the tokens of their service accounts.
 serviceAccounts:

@@ -25,7 +25,7 @@ resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 256Mi}}
 {{ include "redoubt.command" (dict "top" .top "name" .name "args" (append .args (printf "--endpoint=%s" $endpoint))) }}
 env:
   - {name: AWS_REGION, value: {{ $first.name }}}
-  {{- if and .top.Values.tls.api (not $first.apiSecret) }}
+  {{- if and .top.Values.tls.api (or $hooks.caSecret (not $first.apiSecret)) }}
   - {name: AWS_CA_BUNDLE, value: /etc/redoubt/ca.crt}
   {{- end }}
   {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
@@ -51,7 +51,7 @@ volumes:
     projected:
       sources:
         - configMap: {name: {{ include "redoubt.fullname" . }}-apply, optional: true}
-        - secret: {name: {{ $first.set }}-api, optional: true, items: [{key: ca.crt, path: ca.crt}]}
+        - secret: {name: {{ dig "hooks" "caSecret" "" .Values.AsMap | default (printf "%s-api" $first.set) }}, optional: true, items: [{key: ca.crt, path: ca.crt}]}
 {{- end -}}
 
 {{/* The pod template of a Job, which runs "steps" in turn: (dict "top" $ "name" NAME "steps" LIST), with "account" and "restart" if it needs them. */}}
