@@ -57,7 +57,8 @@ static void test_mistakes_are_named(void **state) {
          "provider's account"},
         {"'audiences':['app']," CONSOLE(""), "client id in \"audiences\""},
         {"'sign_in':'https://id.test/a','role':'r'," CONSOLE(""), "has both"},
-        {"'audiences':['app']", "\"keys\""},
+        {"'audiences':['app'],'keys':7", "\"keys\""},
+        {"'keys':'keys.json'", "\"audiences\""},
     };
     struct web_provider provider;
     struct err err;
