@@ -176,5 +176,5 @@ void rekey_keeper_publish(struct parts *parts) {
     }
     (void)!tls_word_read(config->peer_cert, word);
     rekey_board_publish(&parts->rekey_board, &progress, word);
-    metric_set(METRIC_REKEY_UNFINISHED, rekey_is_open(&progress));
+    metric_set(METRIC_REKEY_UNFINISHED, rekey_is_open(&progress) || progress.has_stale_files);
 }

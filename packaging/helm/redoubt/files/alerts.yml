@@ -332,9 +332,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          problems: rekey_unfinished
+          problems: rekey_unfinished certificate_files_stale
           runbook: docs/stolen.md#shut-it-out
-          summary: The replacement of the authority in {{ $labels.region }} has not been finished, and no certificate is renewed until it is.
+          summary: The replacement of the authority in {{ $labels.region }} has not been finished, or a node's configured files are still from the former authority.
           description: Run `redoubt status` for the next step, and for the node on which to take it.
 
       - alert: RedoubtKeysExposed
