@@ -10,6 +10,7 @@ DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 INDEX = "README.md"
 PAGE_OF_LEVELS = "upgrade.md"
 PAGE_OF_TESTING = "testing.md"  # Its examples are the reader's tests.
+PAGE_OF_CHECKS = "checked.md"  # It says how to run Redoubt's own tests.
 GENERATED = ("operations.md", "metrics.md")
 PRINTED = (*GENERATED, "administration.md", "commands.md", "configuration.md")  # These pages count as reference.
 FOR_DEVELOPERS = ("reference/aws.md", "reference/libraft.md", "reference/parts.md")
@@ -23,7 +24,9 @@ CODE = re.compile(r"(?m)^    .*$|`[^`]*`")
 
 def findings(name: str, text: str) -> Iterator[str]:
     prose = CODE.sub(lambda code: "\n" * code[0].count("\n"), text)
-    rules = [(DATE, prose, "has a date"), (TEST, prose if name == PAGE_OF_TESTING else text, "names a test")]
+    rules = [(DATE, prose, "has a date")]
+    if name != PAGE_OF_CHECKS:
+        rules.append((TEST, prose if name == PAGE_OF_TESTING else text, "names a test"))
     if name != PAGE_OF_LEVELS:
         rules.append((LEVEL, text, f"names a format level, which belongs into {PAGE_OF_LEVELS}"))
     for pattern, where, complaint in rules:
