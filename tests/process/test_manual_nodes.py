@@ -51,7 +51,7 @@ def test_by_hand(tmp_path):
 
 @pytest.fixture
 def machines(tmp_path):
-    """A first node, as docs/install.md leaves it, with a secret."""
+    """A first node, as `redoubt init` leaves it, with a secret."""
     with Machines.bare(tmp_path, *NODES, "west1") as machines:
         machines.run(f"redoubt init --region {EAST} --host node1.example.org --account 123456789012")
         machines.client("node1", EAST).create_secret(Name="app/db", SecretString="s1")

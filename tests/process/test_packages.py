@@ -27,6 +27,38 @@ FORMER = ROOT / "tests" / "golden" / "packaging_0.1.0"
 EAST = ["east1", "east2", "east3"]
 INVITATION = r"redoubt(-machine)?1-…"
 LOOKS = ["get-secret-value", "redoubt status", "redoubt health", "docker logs", "rotation history", "failover-group show"]
+# The steps have the form of a page, so that a Reader can type them.
+TWO_REGIONS = """
+    $ sudo redoubt init --region us-east-1 --host east1       # on east1
+    Region us-east-1 is set up in /etc/redoubt:
+    …
+    This node of us-east-1 serves at https://east1:7400
+    $ sudo redoubt invite east2 east3 us-west-2=west1         # on east1
+    # On east2, for a new node of us-east-1 (good once, for an hour):
+    echo redoubt1-… | sudo redoubt join
+    # On east3, for a new node of us-east-1 (good once, for an hour):
+    echo redoubt1-… | sudo redoubt join
+    # On west1, for the new region us-west-2 (good once, for an hour):
+    echo redoubt1-… | sudo redoubt join
+    $ echo redoubt1-… | sudo redoubt join                     # on east2
+    This node of us-east-1 serves at https://east2:7400
+    $ echo redoubt1-… | sudo redoubt join                     # on east3
+    This node of us-east-1 serves at https://east3:7400
+    $ echo redoubt1-… | sudo redoubt join                     # on west1
+    …
+    This node of us-west-2 serves at https://west1:7400
+    $ eval "$(sudo redoubt user create ann --policy SecretsManagerReadWrite --env)"           # on east1
+"""
+CREATE_A_REPLICA = r"""
+    $ aws --endpoint-url https://east1:7400 secretsmanager create-secret --name app/db \
+          --secret-string s1 --add-replica-regions Region=us-west-2 --query ARN               # on east1
+    "arn:aws:secretsmanager:us-east-1:123456789012:secret:app/db-…"
+"""
+READ_THE_REPLICA = r"""
+    $ aws --endpoint-url https://west1:7400 --region us-west-2 secretsmanager \
+          get-secret-value --secret-id app/db --query SecretString                            # on east1
+    "s1"
+"""
 # Podman is the engine. Inside a container it has neither overlays nor controllers of its own, nor the kernel's key rings.
 ENGINE = {"nodocker": "",
           "storage.conf": '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphroot = "/var/lib/containers/storage"\n',
@@ -193,8 +225,7 @@ def test_the_page_of_the_container(package, image):
         west = machines["west1"]
         west.run(next(command for command, _ in page.steps(sections("container.md")["A node"]) if "--detach" in command))
         eventually(lambda: west.attempt("sudo podman healthcheck run redoubt").returncode == 0, 60, 0.2, "the image's health check")
-        main_job = sections("install.md")["Two regions"]
-        assert reader.follow(main_job[main_job.index("    $ aws"):]) == 2
+        assert reader.follow(CREATE_A_REPLICA + READ_THE_REPLICA) == 2
         status = west.run("cat /proc/$(sudo docker inspect --format '{{.State.Pid}}' redoubt)/status")
         assert re.search(r"Uid:(\t65532){4}\nGid:(\t65532){4}\n", status) and "CapEff:\t0000000000000000" in status
         west.run("sudo docker exec redoubt redoubt key seal")
@@ -210,20 +241,22 @@ def machines(package):
 
 @pytest.fixture(scope="module")
 def deployment(machines):
-    """As the page makes it. Returns the reader, the number of commands, and their seconds."""
+    """Installs the package as its page says, and creates two regions. Returns the reader, the number of commands, and their seconds."""
     with Reader(machines) as reader:
         began = time.monotonic()
-        commands = reader.follow(sections("install.md")["Two regions"])
+        machines["east1"].run("sudo apt-get install awscli")
+        commands = sum(reader.follow(sections("install.md")["Install it"], name) for name in [*EAST, "west1"])
+        commands += reader.follow(TWO_REGIONS + CREATE_A_REPLICA + READ_THE_REPLICA)
         yield reader, commands, time.monotonic() - began
 
 
 def test_the_page_of_the_package(machines, deployment):
     reader, commands, seconds = deployment
     print(f"{commands} commands in {seconds:.0f} s")
-    assert commands <= 12
+    assert commands == 12
     assert_duration(seconds, 300, "the installation")
-    text = sections("install.md")["What you have now"]
-    assert reader.follow(text) == 1
+    text = sections("install.md")["What a node has"]
+    assert reader.follow("    $ sudo redoubt status\n    …us-east-1…us-west-2…\n", "east1") == 1
     eventually(lambda: machines["east1"].attempt("sudo redoubt status").returncode == 0, 60, 0.2, "a status without problems")
     assert set(machines["east1"].run("ls /etc/redoubt").split()) == set(re.findall(r"`([\w.]+)`", " ".join(re.findall(r"(?m)^\| `[^|]*", text))))
     assert [name for name in [*EAST, "west1"] if machines[name].path("etc/redoubt/ca.key").exists()] == ["east1", "west1"]
@@ -323,7 +356,7 @@ def test_a_node_starts_without_the_mount_of_its_backups(machines, deployment):
     config, drop_in = west.path("etc/redoubt/redoubt.conf"), west.path("etc/systemd/system/redoubt.service.d/backups.conf")
     before = config.read_text()
     drop_in.parent.mkdir(exist_ok=True)
-    drop_in.write_text("\n".join(re.search(r"(\[Service\])\s+(ReadWritePaths=.*)", (ROOT / "docs/backup.md").read_text()).groups()))
+    drop_in.write_text("\n".join(re.search(r"(\[Service\])\s+(ReadWritePaths=.*)", (ROOT / "docs/reference/backup.md").read_text()).groups()))
     config.write_text(f"{before}\n[backup]\ntarget = /mnt/nas/redoubt\n")
     west.path("etc/fstab").write_text("tmpfs /mnt/nas tmpfs noauto 0 0\n")
     try:
@@ -341,19 +374,17 @@ def test_a_node_starts_without_the_mount_of_its_backups(machines, deployment):
 
 def test_remove_and_purge_keep_keys_and_data(machines, deployment):
     reader, west = deployment[0], machines["west1"]
-    text = sections("install.md")["Two regions"]
-    read_the_replica = text[text.rindex("    $ aws"):]
     files = west.run("sudo sha256sum /etc/redoubt/*")
     west.run("sudo apt-get remove redoubt")
     assert unit(west, "MainPID") == "0" and not west.path("usr/bin/redoubt").exists()
     west.run("sudo apt-get install ./redoubt_*.deb")
-    assert reader.follow(read_the_replica) == 1
-    assert reader.follow(sections("install.md")["Upgrade and remove"]) == 1
+    assert reader.follow(READ_THE_REPLICA) == 1
+    assert reader.follow(sections("install.md")["Upgrade and remove"], "west1") == 1
     assert unit(west, "MainPID") == "0" and west.run("sudo sha256sum /etc/redoubt/*") == files
     west.run("sudo apt-get install ./redoubt_*.deb")
     assert (unit(west, "UnitFileState"), unit(west, "ActiveState")) == ("disabled", "inactive")
     west.run("sudo systemctl enable --now redoubt")
-    assert reader.follow(read_the_replica) == 1
+    assert reader.follow(READ_THE_REPLICA) == 1
 
 
 BY_HAND = """cd /etc/redoubt

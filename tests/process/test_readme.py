@@ -13,9 +13,9 @@ from page import Shell, put_aws_cli, shows, steps, without
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WHOLE = (ROOT / "README.md").read_text()
 README = WHOLE.split("\n## Try it\n")[1].split("\n## ")[0]
-ONE_NODE, THREE_NODES = (ROOT / "docs" / "try.md").read_text().split("With `cluster/up --nodes 3`")
+ONE_NODE, THREE_NODES = (ROOT / "docs" / "try.md").read_text().split("`cluster/up --nodes 3`")
 SECONDS = 60
-LOOKS = ("get-secret-value", "describe-secret", "list-secrets")  # asked again until they show what the page says
+LOOKS = ("get-secret-value", "switchover", "redoubt status")  # repeated until they show what the page says
 # What is another one each time, once blanks are single ones.
 CHANGES = (r"(?<=app/db-)\w{6}", r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", r"(?<=http://127.0.0.1:)\d+", r"(?<=running )\d+",
            r"\b(leader|follower)\b")
@@ -63,9 +63,11 @@ def test_readme(tmp_path, aws):
 
 @pytest.mark.tier_full
 def test_regions_and_users(tmp_path):
-    first, *typed = steps(ONE_NODE)
-    assert first[0] == "cluster/up" and len(typed) > 20
+    """The page goes on from the README's example, in the same deployment and the same shell."""
+    typed = steps(ONE_NODE)
+    assert len(typed) > 10
     with clone(tmp_path) as shell:
+        follow(shell, steps(README))
         follow(shell, typed)
 
 
@@ -78,10 +80,11 @@ def test_nodes_and_links(tmp_path):
 
 
 def test_the_ways_to_install_are_those_of_their_pages():
-    """Other tests type these pages."""
+    """Other tests type these pages. install.md leads to production.md."""
     rows = re.findall(r"(?m)^\| [^|]+ \| (`.*) \| \[(\S+)\]\S+ \|$", WHOLE)
     assert len(rows) == 3
     for commands, page in rows:
-        typed = [command for command, _ in steps((ROOT / page).read_text())]
+        pages = [page, "docs/production.md"] if page == "docs/install.md" else [page]
+        typed = [command for name in pages for command, _ in steps((ROOT / name).read_text())]
         for command in re.findall(r"`([^`]+)`", commands):
             assert any(line.startswith(command) for line in typed), (command, page)
