@@ -44,9 +44,9 @@ set(ALL bare_debian false_alarms helm helm_upgrades install kit_downloads packag
 
 # These files never run under AddressSanitizer and UndefinedBehaviorSanitizer. They measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
-set(WITHOUT_SANITIZERS bare_debian production production_endpoint production_stolen stolen endpoint cures_endpoint agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets backup_undo_load budget build_scripts canary clients crash databases dev dev_faults
+set(WITHOUT_SANITIZERS bare_debian production production_backup production_endpoint production_stolen stolen endpoint cures_endpoint agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets backup_undo_load budget build_scripts canary clients crash databases dev dev_faults
     dev_moves dev_nodes directory false_alarms faults_page helm helm_upgrades help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
-    install js kit_cli kit_downloads kit_guide kit_neighbours kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
+    install js kit_cli kit_downloads kit_guide kit_neighbours kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring monitoring_expiry packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
     guarantees soak tools_vault upgrade portable witness_losses witness_secrecy ${CLIENTS})
@@ -77,7 +77,7 @@ needs(python3-seccomp console databases kit_front login sign_in)
 needs("fonts-inter;fonts-jetbrains-mono" console)
 needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases group_drill rotation_databases rotation_page sandbox)
 needs(postgresql group_rotation)
-needs(libpq5 production production_endpoint production_stolen)
+needs(libpq5 production production_backup production_endpoint production_stolen)
 needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, which the test unpacks
 needs("mariadb-server-core;mariadb-client-core;cracklib-runtime" database_mariadb)
 needs("systemd;libseccomp2" sandbox)
@@ -103,7 +103,7 @@ needs(haproxy balancers)
 needs(python3-venv balancers)
 needs("iproute2;golang-go;ca-certificates" soak)
 needs("build-essential;debhelper;rpm;mmdebstrap;systemd;systemd-container;skopeo;umoci" packages portable)
-needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd production production_endpoint production_stolen)
+needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd production production_backup production_endpoint production_stolen)
 needs("mmdebstrap;mount" bare_debian)
 needs("mount;procps;binutils" helm)
 needs("lintian;curl;jq" packages)
@@ -123,7 +123,7 @@ set(FILES_surface tests/golden/surface_0.2.0.txt tests/golden/surface_0.3.0.txt 
 
 # No other suite on real time runs beside these files. `production` runs eleven machines, and took five times as long beside two browsers. The others
 # compile programs, as `soak` does with its checker, or run nodes under qemu, which may otherwise miss the timeout of a TLS handshake.
-set(ALONE production production_endpoint production_stolen soak bare_debian install kit_downloads packages portable signing_helper tools_go tools_java tools_rust tools_sdks)
+set(ALONE production production_backup production_endpoint production_stolen soak bare_debian install kit_downloads packages portable signing_helper tools_go tools_java tools_rust tools_sdks)
 
 # These files can come near the usual timeout on a slow machine. They build, wait for many failovers, or check a hundred views.
 set(LONG console group_automatic group_home guarantees history_groups machines_deployed one_name production soak stolen upgrade witness)
