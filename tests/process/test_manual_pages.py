@@ -6,6 +6,7 @@ import json
 import pytest
 from botocore.exceptions import ClientError
 
+import page
 from cluster import Cluster, eventually
 from manual import DOCS, Machines
 
@@ -57,6 +58,9 @@ def test_audit(place):
     with pytest.raises(ClientError):
         cluster.client(EAST).get_secret_value(SecretId="app/none")
     machines.follow(text("audit.md"))
+    # A reader of production.md has the endpoint in the environment, and may type on a machine that is no node.
+    (command, _), = (step for step in page.steps(text("audit.md")) if not step[0].startswith("sudo "))
+    assert "CreateSecret" in machines.run(f"env -u REDOUBT_CONFIG {command}")
 
 
 def test_administration(place):
