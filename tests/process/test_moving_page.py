@@ -15,7 +15,7 @@ from vault_server import Vault
 PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "moving.md").read_text()
 HERE, THERE = "eu-west-1", "us-east-1"
 SECONDS = 30
-LOOKS = ("region status", "region rejoin", "region promote")
+LOOKS = ("region status", "region rejoin", "region promote", "region remove")
 MANIFESTS = {"apiVersion": "v1", "kind": "List", "items": [
     {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "tls", "namespace": "web"}, "stringData": {"password": "p"}}]}
 
@@ -69,12 +69,25 @@ def delete(client, prefix):
             client.delete_secret(SecretId=secret["ARN"], ForceDeleteWithoutRecovery=True)
 
 
+def held(client):
+    """Returns the versions, tags and time of the last change of each secret."""
+    return {secret["Name"]: [secret.get(member) for member in ("SecretVersionsToStages", "Tags", "LastChangedDate")]
+            for secret in client.list_secrets()["SecretList"]}
+
+
 def test_every_command(place):
     sections = dict(part.split("\n", 1) for part in re.split(r"\n##+ ", PAGE)[1:])
     for name in ("app/db", "app/mail"):
         place.there.create_secret(Name=name, SecretString=f"{name} there")
+    copying, undoing = sections.pop("Start with a read-only copy of AWS").split("**To undo this step,**")
+    untouched = held(place.there)
+    n_typed = place.follow(copying)
+    eventually(lambda: held(place.here).keys() == untouched.keys(), what="the replicas")
+    n_typed += place.follow(undoing)
+    assert not held(place.here) and held(place.there) == untouched
+
     before, _, after = sections.pop("Import").partition("It never overwrites a change")
-    n_typed = place.follow(before)
+    n_typed += place.follow(before)
     place.here.put_secret_value(SecretId="app/db", SecretString="changed here")
     n_typed += place.follow(after)
 
@@ -89,8 +102,9 @@ def test_every_command(place):
     assert place.there.get_secret_value(SecretId="shop/API_KEY")["SecretString"] == "k-123"
 
     delete(place.here, "app/")
-    n_typed += place.follow(sections.pop("A region that is AWS Secrets Manager"))
-    eventually(lambda: place.here.get_secret_value(SecretId="app/db")["SecretString"] == "app/db there", what="the replica")
+    n_typed += place.follow(copying + sections.pop("A region that is AWS Secrets Manager"))
+    eventually(lambda: {"app/db", "app/mail"} <= held(place.here).keys(), what="the replicas")
+    assert place.here.get_secret_value(SecretId="app/db")["SecretString"] == "app/db there"
     n_typed += place.follow(sections.pop("A move without a stop"))
     eventually(lambda: place.here.describe_secret(SecretId="app/mail").get("PrimaryRegion") == THERE, what="the way back")
     assert not sections and n_typed > 15, (sections, n_typed)

@@ -148,7 +148,7 @@ def test_the_manual(programs, tmp_path):
     anchor, trust, role, config, trial, revoke = (textwrap.dedent(block) for block in re.findall(r"(?:^    .*\n)+", page, re.MULTILINE))
     with Redoubt.launch(program=BINARY) as instance:
         site = Site(instance)
-        host, words = Host(programs["helper"], site, tmp_path), {"https://secrets.example.com:7400": instance.endpoint}
+        host, words = Host(programs["helper"], site, tmp_path), {"https://secrets.example.com": instance.endpoint}
         instance.client().create_secret(Name="app/db", SecretString="password")
         path = f"{programs['helper'].parent}:{pathlib.Path(programs['aws']).parent}:{os.environ['PATH']}"
 
