@@ -18,6 +18,8 @@ WORDS_MAX, FIRST_WORDS_MAX = 45_000, 5_000
 TEST = re.compile(r"\btest_\w+|\btests/\w+")
 LEVEL = re.compile(r"\blevel\s+\d+\b|\bregion\s+level\b", re.I)
 DATE = re.compile(r"\b20\d\d-\d\d-\d\d\b|\b(January|February|March|April|May|June|July|August|September|October|November|December)\s+20\d\d\b")
+# After production.md, this name leads to the balancer, which listens on port 443 and not on the nodes' port.
+PUBLIC_NAME_WITH_PORT = re.compile(r"\bsecrets\.example\.com:(?!443\b)\d+")
 # Examples have times, and policies a version that is a date.
 CODE = re.compile(r"(?m)^    .*$|`[^`]*`")
 
@@ -27,6 +29,7 @@ def findings(name: str, text: str) -> Iterator[str]:
     rules = [(DATE, prose, "has a date")]
     if name != PAGE_OF_CHECKS:
         rules.append((TEST, prose if name == PAGE_OF_TESTING else text, "names a test"))
+    rules.append((PUBLIC_NAME_WITH_PORT, text, "names a port that the balancer of production.md does not serve"))
     if name != PAGE_OF_LEVELS:
         rules.append((LEVEL, text, f"names a format level, which belongs into {PAGE_OF_LEVELS}"))
     for pattern, where, complaint in rules:
