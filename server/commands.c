@@ -16,26 +16,30 @@ static const struct command *const tables[] = {
 #undef TABLE
 };
 
-#define START      "Get started"
+#define SAFETY     "Keep secrets safe"
+#define START      "Set up"
 #define USE        "Use secrets"
 #define OPERATE    "Operate a region"
 #define REGIONS    "Replicate and fail over"
-#define DATA       "Back up and move secrets"
 #define IDENTITIES "Control access"
 
+/* The overview must fit into 55 lines. Families without a section share its line "More". */
 static const struct command_family families[] = {
-    {"dev", START, NULL},
-    {"fault", START, "Cause faults in a running `redoubt dev`, and control one that has --test"},
+    {"protect", SAFETY, NULL},
+    {"backup", SAFETY, "Create, verify and restore backups"},
+    {"status", SAFETY, NULL},
     {"init", START, NULL},
     {"invite", START, NULL},
     {"join", START, NULL},
+    {"dev", START, NULL},
     {"secret", USE, "Read, write and list secrets"},
     {"run", USE, NULL},
     {"agent", USE, NULL},
     {"login", USE, NULL},
     {"logout", USE, NULL},
     {"machine", USE, "Enrol machines, so that they need no permanent key"},
-    {"status", OPERATE, NULL},
+    {"import", USE, "Import secrets from other services and from files"},
+    {"export", USE, "Export secrets or identities"},
     {"console", OPERATE, NULL},
     {"health", OPERATE, NULL},
     {"server", OPERATE, NULL},
@@ -45,16 +49,13 @@ static const struct command_family families[] = {
     {"rekey", OPERATE, "Shut a stolen node out, and replace the keys that it had"},
     {"rotation", OPERATE, "Rotate secrets, and show the results of rotations"},
     {"audit", OPERATE, "Search and verify the audit trail"},
-    {"protect", REGIONS, NULL},
     {"failover-group", REGIONS, "Keep secrets in several regions, with a primary that can move"},
     {"switchover", REGIONS, NULL},
     {"failover", REGIONS, NULL},
     {"region", REGIONS, "Connect, compare and fail over regions"},
     {"replication", REGIONS, "Show the state of replicas"},
     {"overwritten", REGIONS, "Recover secrets lost to `region return` or to forced replication"},
-    {"backup", DATA, "Create, verify and restore backups"},
-    {"import", DATA, "Import secrets from other services and from files"},
-    {"export", DATA, "Export secrets or identities"},
+    {"fault", REGIONS, "Cause faults in a running `redoubt dev`, and control one that has --test"},
     {"account", IDENTITIES, "Manage accounts"},
     {"user", IDENTITIES, "Manage users"},
     {"group", IDENTITIES, "Manage groups of users"},
@@ -62,7 +63,8 @@ static const struct command_family families[] = {
     {"policy", IDENTITIES, "Manage policies, and attach them to users, groups and roles"},
     {"access-key", IDENTITIES, "Manage the access keys of users and of an account's root"},
     {"apply", IDENTITIES, "Load identities, settings and failover groups from a file"},
-    {"access", IDENTITIES, "Explain why a request is allowed or denied"},
+    {"access", IDENTITIES,
+     "Grant access to secrets, and explain why a request is allowed or denied"},
     {"resource-policy", IDENTITIES, "Find and remove resource policies that lock everybody out"},
     {"authority", NULL, "Choose the certificate authorities that clients trust"},
     {"certificate", NULL, "Give the API a certificate from another authority"},
@@ -158,7 +160,7 @@ static void print_overview(FILE *out) {
             continue;
         }
         if (strcmp(section, at->section) != 0) {
-            print(out, "%s%s:\n", section[0] != '\0' ? "\n" : "", at->section);
+            print(out, section[0] != '\0' ? "\n%s:\n" : "%s:\n", at->section);
             section = at->section;
         }
         help_print_item(out, at->word, FAMILY_COLUMN, family_summary(at));
@@ -227,6 +229,7 @@ static const struct {
     {"", "history", "secret history"},
     {"", "delete", "secret delete"},
     {"", "secrets", "secret"},
+    {"user", "grant", "access grant"},
     {"", "drill", "failover-group test"},
     {"secret", "rotate", "rotation run"},
     {"secret", "create", "secret put"},

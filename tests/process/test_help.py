@@ -217,6 +217,12 @@ def test_the_overview_fits_on_a_screen_and_names_every_command(commands):
     assert sorted(listed) == sorted({words.split()[0] for words in commands})
 
 
+def test_the_overview_begins_with_protection_and_separates_its_sections():
+    sections = run(BINARY, "--help").split("\n\n")
+    assert re.findall(r"(?m)^  ([a-z-]+)  ", sections[0]) == ["protect", "backup", "status"]
+    assert all(re.match(r"[A-Z][a-z ]+:\n", section) for section in sections[1:-1])
+
+
 def test_a_family_lists_its_commands(commands):
     text = run(BINARY, "region", "--help")
     assert text == run(BINARY, "help", "region") == run(BINARY, "--help", "region") == refuse("region")
