@@ -3,8 +3,10 @@
 #include "base/print.h"
 #include "base/world.h"
 #include "server/cli/secret_cli.h"
+#include "server/cli/typed.h"
 
 #include <string.h>
+#include <unistd.h>
 
 /* Returns the id of the version that has `label` in a response of DescribeSecret, or NULL. */
 static const char *version_with(const json_t *secret, const char *label) {
@@ -30,10 +32,22 @@ static void report_rollback(struct cli *cli, const json_t *secret) {
                  "The version {MoveToVersionId} of {Name} is current again, in place of "
                  "{RemoveFromVersionId}.",
                  secret);
-    if (member_bool(secret, "RotationEnabled")) {
-        print(stderr, "redoubt: this secret rotates. A rollback changes no password in the "
-                      "database, so check that the database accepts this version.\n");
+}
+
+/* Without a terminal the command only warns, because scripts of former releases lack --yes. */
+static enum errc get_consent(const struct cli *cli, const json_t *secret, const char *wanted,
+                             struct err *err) {
+    if (!member_bool(secret, "RotationEnabled")) {
+        return OK;
     }
+    print(stderr,
+          "redoubt: %s rotates, and a rollback changes no password in the database. If a rotation "
+          "has replaced the password of the version %s, logins will fail, and the next rotation "
+          "can fail too, so check that the database accepts that version.\n",
+          member_text(secret, "Name"), wanted);
+    return arg_on(cli, "yes") || isatty(STDIN_FILENO) != 1 || typed_yes("Roll back?")
+               ? OK
+               : err_set(err, ERR_INVALID_REQUEST, "nothing was changed");
 }
 
 /* Removes AWSPENDING from the version that is being rolled back. If the label stayed, the next
@@ -86,7 +100,8 @@ static enum errc run_rollback(struct cli *cli, struct err *err) {
     member_set_text(cli->request, "VersionStage", "AWSCURRENT");
     member_set_text(cli->request, "MoveToVersionId", wanted);
     member_set_text(cli->request, "RemoveFromVersionId", current);
-    code = remove_pending(client, secret, current, err);
+    code = get_consent(cli, secret, wanted, err);
+    code = code == OK ? remove_pending(client, secret, current, err) : code;
     code = code == OK ? secret_cli_call(client, &move, "roll back", reference.id, NULL, err) : code;
     if (code == OK) {
         report_rollback(cli, secret);
@@ -142,10 +157,12 @@ const struct command secret_rotation_commands[] = {
     {.words = "secret rollback",
      .summary = "Make the previous version of a secret current again",
      .description = "The version that was current gets the label AWSPREVIOUS, so a second "
-                    "rollback undoes the first.",
+                    "rollback undoes the first.\n"
+                    "A rollback changes no password in a database. If the secret rotates, the "
+                    "command therefore warns first, and asks on a terminal.",
      .args = ARGS(OPERAND_SECRET_ID,
                   OPT(ARG_TEXT, "version", "ID", "Go back to this version of `secret history`"),
-                  OPT_APP, OPT_JSON),
+                  OPT_SWITCH("yes", "Do not ask"), OPT_APP, OPT_JSON),
      .example = "app/db",
      .run = run_rollback},
     {.words = "rotation enable",

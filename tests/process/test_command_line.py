@@ -9,6 +9,7 @@ import threading
 
 import pytest
 
+from app_commands import on_terminal
 from cluster import Cluster, eventually
 from functions import Functions, Template
 from test_setup import EAST, WEST, Machine, exported, redoubt
@@ -125,10 +126,15 @@ def test_a_rotation_is_turned_on_retried_and_turned_off():
         assert "succeeded" in run("rotation", "run", "db", "--retry", "--wait").stdout
         assert api.get_secret_value(SecretId="db")["SecretString"] != "first"
         assert "check that the database" in run("secret", "rollback", "db").stderr
+        for options, typed, status, is_first in (([], b"\n", 1, True), ([], b"y\n", 0, False), (["--yes"], b"", 0, True)):
+            code, shown = on_terminal(cluster.environment(), "secret", "rollback", "db", *options, prompt=b"[y/N]", typed=typed)
+            assert (code, api.get_secret_value(SecretId="db")["SecretString"] == "first") == (status, is_first), shown
+            assert (b"[y/N]" in shown) == (not options) and shown.startswith(b"redoubt: db rotates")
         run("rotation", "enable", "db", "--schedule", "rate(4 hours)", "--now", "no")
         assert api.describe_secret(SecretId="db")["RotationRules"]["ScheduleExpression"] == "rate(4 hours)"
         assert json.loads(run("rotation", "disable", "db", "--json").stdout)["Name"] == "db"
         assert not api.describe_secret(SecretId="db")["RotationEnabled"]
+        assert on_terminal(cluster.environment(), "secret", "rollback", "db")[1].startswith(b"The version")
 
 
 @pytest.mark.parametrize("typed, meant", [("rotate app/db", "rotation run"), ("get app/db", "secret get"), ("secret rotate app/db", "rotation run"),
