@@ -6,6 +6,7 @@
 #include "server/cli/client_env.h"
 #include "server/cli/default_account.h"
 #include "server/cli/deployment_file.h"
+#include "server/cli/grant_cli.h"
 #include "server/cli/identity_client.h"
 #include "storage/directory.h"
 
@@ -313,13 +314,22 @@ static enum errc run_delete(struct cli *cli, struct err *err) {
     return apply_one(cli, json_null(), NULL, err);
 }
 
-/* Handles --policy and --env for a new user. Deletes the user if the policy cannot be attached. */
+/* Handles --policy and --secret, which exclude each other. */
+static enum errc permit_user(struct cli *cli, const char *account, const char *user,
+                             struct err *err) {
+    const char *policy = arg_text(cli, "policy");
+
+    if (arg_given(cli, "secret")) {
+        return grant_give(cli, account, "User", user, err);
+    }
+    return policy != NULL ? tie_policy(cli, account, "Attach", policy, "User", user, err) : OK;
+}
+
+/* Gives a new user its policy and handles --env. Deletes the user if it cannot get the policy. */
 static enum errc equip_user(struct cli *cli, const char *account, const char *user,
                             struct err *err) {
-    const char *policy = arg_text(cli, "policy");
     struct err ignored;
-    const enum errc code =
-        policy != NULL ? tie_policy(cli, account, "Attach", policy, "User", user, err) : OK;
+    const enum errc code = permit_user(cli, account, user, err);
 
     if (code != OK && iam(cli, account, "DeleteUser", owner_of(user), NULL, &ignored) == OK) {
         print(stderr, "- user %s\n", user);
@@ -331,7 +341,6 @@ static enum errc equip_user(struct cli *cli, const char *account, const char *us
  * no further access key. */
 static enum errc keep_user(struct cli *cli, const char *account, const char *user, bool *ret_exists,
                            struct err *err) {
-    const char *policy = arg_text(cli, "policy");
     const enum errc code = iam(cli, account, "GetUser", owner_of(user), NULL, err);
 
     *ret_exists = code == OK;
@@ -339,7 +348,7 @@ static enum errc keep_user(struct cli *cli, const char *account, const char *use
         return code == ERR_RESOURCE_NOT_FOUND ? OK : code;
     }
     print(arg_on(cli, "env") ? stderr : cli_notes(cli), "The user %s exists already.\n", user);
-    return policy != NULL ? tie_policy(cli, account, "Attach", policy, "User", user, err) : OK;
+    return permit_user(cli, account, user, err);
 }
 
 static enum errc report_creation(struct cli *cli, const char *account, bool is_created) {
@@ -566,11 +575,17 @@ const struct command identity_commands[] = {
      .args =
          ARGS(NAME("The user"), IN_ACCOUNT, PATH,
               OPT(ARG_TEXT, "policy", "NAME|ARN",
-                  "Attach this policy; a user starts with no permissions"),
+                  "Attach this policy; a user starts with no permissions", .group = 2),
+              OPT(ARG_SECRET, "secret", "NAME",
+                  "Allow reading this secret, or a prefix that ends with *, as `access grant` does",
+                  IS_REPEATED, .group = 2),
+              OPT_GRANT_WRITE,
               OPT_SWITCH("env", "Create an access key, and print it as shell exports", .group = 1),
               OPT_SWITCH("json", "Print JSON", .group = 1),
-              OPT_IF_MISSING("If the user exists, only attach the policy")),
-     .example = "alice --policy SecretsManagerReadWrite --env > alice.env",
+              OPT_IF_MISSING("If the user exists, only give it the policy or the grant")),
+     .example = "alice --policy SecretsManagerReadWrite --env > alice.env\n"
+                "bob --secret 'team/*' --write --env > bob.env",
+     .check = grant_check,
      .run = run_create,
      .data = &users},
     LIST("user", users, principal_columns),

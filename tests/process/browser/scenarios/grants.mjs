@@ -147,6 +147,28 @@ slowTest("a writer finds and edits a secret in the console", async (t) => {
   await assertNoDenials(t.regions, grantee);
 });
 
+test("the command line writes the same grants as the form", async (t) => {
+  const [stem, name] = [t.unique("team"), t.unique("colleague")];
+  const redoubt = (...words) => t.regions.redoubt([...words, "--endpoint", t.regions.origin]);
+  await Promise.all([`${stem}/db`, `${stem}x/db`].map((each) => create(t.api, each, { KmsKeyId: "alias/payments" })));
+  await redoubt("user", "create", name, "--secret", `${stem}/*`);
+  await redoubt("access", "grant", "--user", name, "--secret", `${stem}-one`, "--write");
+  const page = await t.signIn({ route: `access/users/${name}` });
+  await page.getByRole("link", { name: `Read secrets that begin with ${stem}/` }).waitFor();
+  await page.getByRole("link", { name: new RegExp(`^Read and write .*${stem}-one`) }).waitFor();
+  await redoubt("access", "grant", "--user", name, "--secret", `${stem}/*`, "--write");
+  await page.reload();
+  await page.getByRole("link", { name: `Read and write secrets that begin with ${stem}/` }).waitFor();
+
+  const user = await t.regions.createKey(name);
+  const theirs = await t.signIn({ user, route: "secrets" });
+  assert.deepEqual(await theirs.locator(".secret-name").allTextContents(), [`${stem}/db`]);
+  await theirs.getByRole("link", { name: `${stem}/db` }).click();
+  await button(theirs, "Open value").click();
+  await settle(theirs);
+  await assertNoDenials(t.regions, user);
+});
+
 slowTest("a reader of one secret reads only that one", async (t) => {
   const [name, group, grantee] = [t.unique("one/db"), t.unique("readers"), await t.user()];
   await Promise.all([name, `${name}2`, `${name}-abcdef`].map((each) => create(t.api, each)));
