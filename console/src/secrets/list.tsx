@@ -4,7 +4,7 @@ import { Button, type Column, count, plural, type Sorting, Table, Time } from ".
 import { useSession } from "../session/context";
 import { navigate } from "../shell/route";
 import type { Entry, Listing } from "./browse";
-import { NameCell, RegionsCell, RotationCell, troublesOf } from "./cells";
+import { NameCell, RegionsCell, RotationCell, sharedBy, Tags, troublesOf } from "./cells";
 import type { Selection } from "./selection";
 import { listHref, type View } from "./view";
 
@@ -39,16 +39,19 @@ export function SecretTable({ view, listing, selection, isStale }: ListProps) {
   const { region } = useSession();
   const entries = listing.SecretList ?? [];
   const sortable = (sort: string) => (listing.Access === "Basic" ? {} : { sort });
+  const shared = sharedBy(entries, region);
+  const regions: Column<Entry> = {
+    title: "Regions",
+    class: "optional regions",
+    ...sortable("replicas"),
+    cell: (entry) => <RegionsCell entry={entry} region={region} />,
+  };
+  const hasRegions = shared.regions === undefined || view.sorting.by === "replicas";
   const columns: Column<Entry>[] = [
     ...(selection.actions.length > 0 ? [selectionColumn(entries, selection, isStale)] : []),
-    { title: "Name", class: "wide", sort: "name", cell: (entry) => <NameCell entry={entry} /> },
-    {
-      title: "Regions",
-      class: "optional regions",
-      ...sortable("replicas"),
-      cell: (entry) => <RegionsCell entry={entry} region={region} />,
-    },
-    { title: "Rotation", class: "optional rotation", ...sortable("rotation"), cell: (entry) => <RotationCell entry={entry} /> },
+    { title: "Name", class: "wide", sort: "name", cell: (entry) => <NameCell entry={entry} shared={shared} /> },
+    ...(hasRegions ? [regions] : []),
+    { title: "Rotation", class: "optional", ...sortable("rotation"), cell: (entry) => <RotationCell entry={entry} /> },
     { title: "Last change", class: "muted", sort: "last-changed-date", cell: (entry) => <Time seconds={entry.LastChangedDate} /> },
   ];
   const onSort = ({ by, descending }: Sorting) => {
@@ -57,15 +60,23 @@ export function SecretTable({ view, listing, selection, isStale }: ListProps) {
   };
   const rowClass = (entry: Entry) => (selection.entries.has(entry.ARN) ? "info" : troublesOf(entry).length > 0 ? "bad" : "");
   return (
-    <Table
-      label="Secrets"
-      columns={columns}
-      rows={entries}
-      keyOf={(entry) => entry.ARN}
-      rowClass={rowClass}
-      sorting={view.sorting}
-      onSort={onSort}
-    />
+    <>
+      {(shared.regions !== undefined || shared.tags.length > 0) && (
+        <p class={`secrets-shared muted small ${shared.regions === undefined ? "optional" : ""}`}>
+          All on this page: {shared.regions}
+          <Tags tags={shared.tags} shown={3} />
+        </p>
+      )}
+      <Table
+        label="Secrets"
+        columns={columns}
+        rows={entries}
+        keyOf={(entry) => entry.ARN}
+        rowClass={rowClass}
+        sorting={view.sorting}
+        onSort={onSort}
+      />
+    </>
   );
 }
 

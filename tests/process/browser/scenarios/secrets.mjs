@@ -29,6 +29,7 @@ async function act(page, action) {
 
 view("list", { route: "secrets?folder=payments/" });
 view("all", { route: "secrets" });
+view("one group", { route: "secrets?folder=checkout/" });
 view("failing", { route: "secrets?state=Failing" });
 view("replicas", { route: `secrets?region=${EUROPE}&state=Replica` });
 view("nothing found", { route: "secrets?search=nothing" });
@@ -73,6 +74,25 @@ const findFailedReplica = {
 
 task("find the failed replica", findFailedReplica);
 slowTask("find the failed replica among 10,000 secrets", { ...findFailedReplica, regions: { company: true, many: 10000 } });
+
+test("a laptop shows more than ten rows, and a row shows only what differs", async (t) => {
+  const page = await t.signIn({ route: "secrets" });
+  await page.setViewportSize({ width: 1280, height: 720 });
+  await settle(page);
+  const bottoms = await page.locator("tbody tr").evaluateAll((rows) => rows.map((row) => row.getBoundingClientRect().bottom));
+  assert.ok(bottoms[10] <= 720, `The eleventh row ends at ${bottoms[10]} px.`);
+  await page.getByRole("row", { name: /analytics.prod.clickhouse.*eu-west-1 in sync/ }).waitFor();
+  assert.equal(await page.getByText("All on this page").count(), 0);
+
+  await go(page, "secrets?folder=checkout/");
+  const shared = page.getByText("All on this page: Group checkout, 2 replicas in sync");
+  await shared.getByRole("link", { name: "team=checkout" }).waitFor();
+  assert.equal(await page.locator("tbody :is(.badge, .status)").count(), 0);
+
+  await go(page, "secrets?folder=payments/");
+  await page.getByRole("row", { name: /webhook-secret.*compliance=pci-dss.*eu-west-1 failed/ }).waitFor();
+  assert.deepEqual([...new Set(await page.locator("tbody .badge").allTextContents())], ["compliance=pci-dss"]);
+});
 
 test("a grant for a prefix lists that prefix and nothing else", async (t) => {
   const folder = await createFolder(t, ["a", "__proto__/b"], { Description: MARKUP, Tags: [{ Key: "k", Value: "a/b" }] });
@@ -144,7 +164,7 @@ slowTest("folders, filters, orders and pages cover all secrets and have addresse
   t.allow(/InvalidNextTokenException/);
   await page.getByLabel("Region", { exact: true }).selectOption(WEST);
   await page.getByText("1–50 of 250 secrets").waitFor();
-  assert.match(await page.locator("tbody tr").first().textContent(), /Replica of us-east-1/);
+  await page.getByText("All on this page: Replica of us-east-1").waitFor();
 });
 
 slowTest("an action covers all pages, four requests at a time, and can be stopped", { regions: { many: 120 } }, async (t) => {
@@ -182,7 +202,7 @@ slowTest("secrets are replicated, rotated and deleted together", { regions: { co
   await act(page, "Replicate");
   await page.getByLabel("Replicate to").selectOption(WEST);
   await button(page, "Replicate 2 secrets").click();
-  await page.getByRole("row", { name: /webhook-secret.*us-west-2 in sync/ }).waitFor();
+  await page.getByText("All on this page: us-west-2 in sync").waitFor();
 
   const { VersionIdsToStages: before } = await describe(t, COMPANY.rotating);
   await go(page, "secrets?search=identity/ db");
