@@ -87,7 +87,7 @@ static enum errc update(const struct cli *cli, json_t **labels, struct err *err)
     if (code == OK) {
         print(stdout, "This node is %s.\n",
               is_current   ? "current"
-              : has_better ? "not current, so clients go to other pods"
+              : has_better ? "not current, but another pod is"
                            : "not current, and neither is any other pod");
     }
     return code;
@@ -100,13 +100,27 @@ struct turn {
     char awaited[256];
 };
 
-/* Returns true if the pod may stop. An uninstall has taken the pod's rights away. */
-static bool has_turn(const struct cli *cli, struct turn *turn) {
-    AUTO(json_text_release) json_t *list = NULL;
-    const char *name = arg_text(cli, "pod"), *force = arg_text(cli, "force-file");
+/* Returns true if the upgrade has restartDegraded. The ConfigMap must come from the API, because
+ * the kubelet does not update the volumes of a deleted pod. */
+static bool is_forced(const struct cli *cli) {
+    AUTO(json_text_release) json_t *map = NULL;
+    const char *name = arg_text(cli, "configmap");
     struct err ignored;
 
-    if (arg_text(cli, "regions") == NULL || (force != NULL && access(force, F_OK) == 0)) {
+    return name != NULL &&
+           kubernetes_call((struct kubernetes_call){.ret = &map}, &ignored, "configmaps/%s",
+                           name) == OK &&
+           member_get(map, "data.restart-degraded") != NULL;
+}
+
+/* Returns true if the deleted pod may stop. If Kubernetes denies the list of pods, the release was
+ * uninstalled, and the other regions will not come back. */
+static bool has_turn(const struct cli *cli, struct turn *turn) {
+    AUTO(json_text_release) json_t *list = NULL;
+    const char *name = arg_text(cli, "pod");
+    struct err ignored;
+
+    if (arg_text(cli, "regions") == NULL || is_forced(cli)) {
         return true;
     }
     const enum errc code = kubernetes_call((struct kubernetes_call){.ret = &list}, &ignored,
@@ -179,7 +193,7 @@ const struct command label_commands[] = {
                   OPT(ARG_TEXT, "release", "NAME", "The Helm release", IS_REQUIRED),
                   OPT(ARG_TEXT, "url", "URL", "The node's /readyz?current", IS_REQUIRED),
                   OPT(ARG_TEXT, "regions", "REGION,...", "The regions that restart in turn"),
-                  OPT(ARG_TEXT, "force-file", "FILE", "Wait for no region while this file exists")),
+                  OPT(ARG_TEXT, "configmap", "NAME", "Its key restart-degraded ends the wait")),
      .run = run_label},
     {.words = "node await-turn",
      .args = ARGS(OPT(ARG_TEXT, "url", "URL", "The node's /readyz", IS_REQUIRED),

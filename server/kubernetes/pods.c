@@ -89,8 +89,9 @@ static bool is_waiting(const json_t *pod) {
            label_of(pod, LABEL_LEAVING)[0] == '\0';
 }
 
-/* Waiting pods stop in the order of their names. A pod that is not current itself does not wait for
- * another one to become current. */
+/* Returns true if `other` will serve while `self` restarts. Deleted pods stop in the order of their
+ * names, so a deleted pod with a later name still serves. A ready pod must also be current, unless
+ * `self` is not current either: two such pods would wait for each other forever. */
 static bool will_serve(const json_t *other, const json_t *self) {
     if (is_deleted(other)) {
         return is_waiting(other) && strcmp(pod_name(other), pod_name(self)) > 0;

@@ -1,5 +1,6 @@
-/* The hooks with which the Helm chart of e472c3b1 restarts one region at a time. Later charts do
- * not call them, but that chart must keep working with a later image.
+/* Restarts one region at a time, for pods that cannot wait for their turn by themselves. The Helm
+ * chart needs this only in the first upgrade from a former chart. The chart of e472c3b1 uses it for
+ * every upgrade, and to enlarge volumes.
  *
  * `node hold-regions` runs before an upgrade, and gives each StatefulSet a partition above all its
  * pods. `node roll-regions` runs afterwards, and removes the partitions in turn. The chart's
@@ -126,7 +127,7 @@ static enum errc run_hold(struct cli *cli, struct err *err) {
 
         code = read_set(operands[i], &set, err);
         has_new_region = has_new_region || code == ERR_RESOURCE_NOT_FOUND;
-        code = code == OK ? grow_volumes(&set, err) : code;
+        code = code == OK && set.size[0] != '\0' ? grow_volumes(&set, err) : code;
         if (code == OK) {
             code = set_partition(
                 &set, n > 1 && is_settled(&set) && !(i == 0 && has_new_region) ? PODS_MAX : 0, err);
@@ -242,7 +243,7 @@ static enum errc run_roll(struct cli *cli, struct err *err) {
 const struct command rollout_commands[] = {
     {.words = "node hold-regions",
      .args = ARGS(
-         OPERAND(ARG_TEXT, "set", "STATEFULSET=SIZE", "A region, the home first", IS_REPEATED)),
+         OPERAND(ARG_TEXT, "set", "STATEFULSET[=SIZE]", "A region, the home first", IS_REPEATED)),
      .run = run_hold},
     {.words = "node roll-regions",
      .args = ARGS(OPERAND(ARG_TEXT, "set", "STATEFULSET", "A region", IS_REPEATED),

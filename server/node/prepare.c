@@ -165,8 +165,9 @@ static enum errc has_store(const struct local_node *node, bool *ret, struct err 
     return code;
 }
 
-/* A volume that the lost site has left must not become a part of its successor. A file therefore
- * records the generation under which the store is created. Without that file, it is 0. */
+/* Refuses a store of another generation, because a lost site's volume must not join the site that
+ * replaced it. The file `generation` in the data folder is written before the store is created. A
+ * missing file means generation 0. */
 static enum errc check_generation(const struct preparation *self, bool is_stored, struct err *err) {
     const struct config *config = self->node.config;
     const uint64_t wanted = self->options->generation;

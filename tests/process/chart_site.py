@@ -1,4 +1,4 @@
-"""Helpers of test_helm.py and test_helm_upgrades.py: a cluster with the shell of the manual's reader, and an application in a pod."""
+"""Helpers of the chart's tests: a cluster with the shell of the manual's reader, and an application in a pod."""
 import base64
 import collections
 import contextlib

@@ -148,6 +148,14 @@ def test_running_pods_stay_in_the_service(site):
         assert after["Service", "redoubt"]["spec"]["selector"].items() <= labels.items()
 
 
+@pytest.mark.parametrize("nodes, values, has_sidecar", [(3, {}, False), (1, {}, True), (1, {"takeTurns": False}, False)])
+def test_without_prefer_current_only_turns_need_rights_to_pods(site, nodes, values, has_sidecar):
+    two = [{"name": "us-east-1", "nodes": 3}, {"name": "eu-west-1", "nodes": nodes}]
+    objects = site.render({"regions": two, "endpoint": {"preferCurrent": False}, **values})
+    assert len(objects["StatefulSet", EAST]["spec"]["template"]["spec"]["containers"]) == 1 + has_sidecar
+    assert any("pods" in rule["resources"] for rule in objects["Role", EAST]["rules"]) == has_sidecar
+
+
 def test_no_role_reaches_secrets_or_workloads(site):
     objects = site.render({**EVERYTHING, "protect": True, "persistence": {"initialSize": "1Gi"}})
     site.submit(objects)

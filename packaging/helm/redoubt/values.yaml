@@ -52,7 +52,7 @@ serviceAccounts:
 # The Service over all regions.
 endpoint:
   service: {type: ClusterIP, port: 7400, annotations: {}, loadBalancerSourceRanges: []}
-  # true: a pod leaves the Service while it is behind and another pod is current. Regions of one node restart in turn.
+  # true: a pod leaves the Service while it is behind and another pod is current.
   # The pods then need rights to pods; see rbac.yaml.
   preferCurrent: true
   # Its names outside the cluster. They go into every API certificate, the Ingress and the route.
@@ -147,8 +147,8 @@ readinessProbe: {periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2}
 minReadySeconds: 5
 # true: upgrade even if that restarts a pod while another pod or region is down. Set it for a single upgrade only.
 restartDegraded: false
-# A deleted pod that is its region's only one serves at most this long while it waits for the other regions.
-turnSeconds: 86400
+# true: a deleted pod that is its region's only one serves until the other regions are current. The pods then need rights to pods; see rbac.yaml.
+takeTurns: true
 # A pod that is deleted serves so long, until Services have dropped it. Kubernetes 1.30 and newer.
 preStopSeconds: 5
 

@@ -36,9 +36,39 @@
 {{- mergeOverwrite $defaults (.Values.endpoint | default dict | deepCopy) | toJson -}}
 {{- end -}}
 
-{{/* Not empty if the pods say by labels whether they are current. With one site, clients have no choice. */}}
+{{/* Not empty if the Service over all regions prefers current pods. With one site, clients have no choice. */}}
 {{- define "redoubt.prefersCurrent" -}}
 {{- if and (include "redoubt.endpointValues" . | fromJson).preferCurrent (gt (len (include "redoubt.sites" . | fromJson).list) 1) }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if some site has only one node, and must wait for the other regions before it restarts. */}}
+{{- define "redoubt.takesTurns" -}}
+{{- $sites := (include "redoubt.sites" . | fromJson).list -}}
+{{- if and (dig "takeTurns" true .Values.AsMap) (gt (len $sites) 1) -}}
+{{- range $sites }}{{ if eq (int .nodes) 1 }}true{{ end }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if the pods of a region have the sidecar `label`, which serves both purposes above. */}}
+{{- define "redoubt.hasSidecar" -}}
+{{- if not .region.witness }}{{ include "redoubt.prefersCurrent" .top }}{{ include "redoubt.takesTurns" .top }}{{ end -}}
+{{- end -}}
+
+{{/*
+Not empty if this upgrade must restart the regions of one node by a Job, because their running pods cannot wait for their turn. Those pods are from a former
+chart. A partition that an earlier Job has left counts too.
+*/}}
+{{- define "redoubt.hasFormerPods" -}}
+{{- range $region := (include "redoubt.regions" . | fromJson).list -}}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace .set -}}
+{{- if dig "spec" "updateStrategy" "rollingUpdate" "partition" 0 . }}true{{ end -}}
+{{- if and (include "redoubt.takesTurns" $) (eq (int .spec.replicas) 1) (not $region.witness) -}}
+{{- with lookup "v1" "Pod" $.Release.Namespace (printf "%s-0" $region.set) -}}
+{{- if not (dig "lifecycle" "preStop" "exec" "" (first .spec.containers)) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{/*

@@ -103,3 +103,27 @@ spec:
   template:
     {{- include "redoubt.jobPod" . | nindent 4 }}
 {{- end }}
+
+{{/* The service account of a Job: (dict "top" $ "name" NAME "rules" LIST). With what redoubt.hookMetadata takes, its objects are hooks. */}}
+{{- define "redoubt.jobAccount" }}
+{{- $metadata := include (empty .events | ternary "redoubt.metadata" "redoubt.hookMetadata") . }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- $metadata | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  {{- $metadata | nindent 2 }}
+rules: {{ toJson .rules }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  {{- $metadata | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .name }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ .name }}, namespace: {{ .top.Release.Namespace | quote }}}
+{{- end -}}

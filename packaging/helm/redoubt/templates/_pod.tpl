@@ -32,14 +32,15 @@ volumeMounts:
 {{- end }}
 {{- end -}}
 
-{{/* The pod template of a region. Nothing in it depends on the number of nodes, so a region grows without a restart. */}}
+{{/* The pod template of a region. With preferCurrent, nothing in it depends on the number of nodes, so a region grows without a restart. */}}
 {{- define "redoubt.pod" -}}
 {{- $top := .top }}
 {{- $region := .region }}
 {{- $both := . }}
 {{- $selector := include "redoubt.selector" $both }}
 {{- $others := dict "matchLabels" (fromYaml $selector) }}
-{{- $hasLabels := and (not $region.witness) (not (empty (include "redoubt.prefersCurrent" $top))) }}
+{{- $hasLabels := not (empty (include "redoubt.hasSidecar" $both)) }}
+{{- $waits := and $hasLabels (dig "takeTurns" true $top.Values.AsMap) }}
 {{- $local := printf "http://%s:7700/readyz" ($top.Values.ipv6 | ternary "[::1]" "127.0.0.1") }}
 {{- $stopSeconds := add $top.Values.preStopSeconds 30 }}
 {{- $nodes := list }}
@@ -61,7 +62,8 @@ spec:
   serviceAccountName: {{ .set }}
   automountServiceAccountToken: false
   enableServiceLinks: false
-  terminationGracePeriodSeconds: {{ add $stopSeconds ($hasLabels | ternary (dig "turnSeconds" 86400 $top.Values.AsMap) 0) }}
+  {{- /* A pod waits for its turn as long as another region is down. Kubernetes needs a number, so it gets ten years. */}}
+  terminationGracePeriodSeconds: {{ $waits | ternary 315360000 $stopSeconds }}
   securityContext:
     {{- toYaml $top.Values.podSecurityContext | nindent 4 }}
   {{- with $top.Values.imagePullSecrets }}
@@ -145,14 +147,15 @@ spec:
     {{- if $hasLabels }}
     {{- $names := list }}
     {{- range (include "redoubt.regions" $top | fromJson).list }}{{ $names = append $names .name }}{{ end }}
-    {{- $words := list "node" "label" "--pod=$(POD_NAME)" (printf "--release=%s" $top.Release.Name) (printf "--url=%s?current" $local)
-                       (printf "--regions=%s" (join "," $names)) "--force-file=/etc/redoubt/restart-degraded" }}
+    {{- $words := list "node" "label" "--pod=$(POD_NAME)" (printf "--release=%s" $top.Release.Name) (printf "--url=%s?current" $local) }}
+    {{- if $waits }}
+    {{- $words = concat $words (list (printf "--regions=%s" (join "," $names)) (printf "--configmap=%s" .set)) }}
+    {{- end }}
     - {{ include "redoubt.command" (dict "top" $top "name" "label" "args" $words) | indent 6 | trim }}
       env:
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
       volumeMounts:
-        - {name: config, mountPath: /etc/redoubt, readOnly: true}
         - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
     {{- end }}
   volumes:

@@ -1,5 +1,6 @@
 {{/* What values.schema.json cannot say, or not clearly. This file makes no object. */}}
 {{- $names := list }}
+{{- $selected := dig "spec" "selector" dict (lookup "v1" "Service" .Release.Namespace (include "redoubt.fullname" .)) }}
 {{- range $region := (include "redoubt.regions" . | fromJson).list }}
   {{- if or (has .name $names) (hasKey $.Values.peers .name) }}
     {{- fail (printf "Region %s is named twice in regions and peers. Name it once." .name) }}
@@ -27,10 +28,12 @@
     {{- $pod := include "redoubt.pod" (dict "top" $ "region" $region) }}
     {{- $restarts := ne (sha256sum $pod) (dig "metadata" "annotations" "checksum/pod" "" .) }}
     {{- $generation := dig "metadata" "annotations" "redoubt/generation" "0" . }}
-    {{- if ne $generation ($region.generation | default 0 | int64 | toString) }}
+    {{- $wanted := $region.generation | default 0 | int64 | toString }}
+    {{- /* After a rollback, the StatefulSet has a former generation, although the wanted one was founded. */}}
+    {{- $wasFounded := and $region.generation (lookup "v1" "ConfigMap" $.Release.Namespace (include "redoubt.foundingRecord" $region)) }}
+    {{- if and (ne $generation $wanted) (not (and $wasFounded (gt (int64 $wanted) (int64 $generation)))) }}
       {{- fail (printf "The pods of %s are of generation %s. Keep that value. To replace a lost region, first delete the StatefulSet %s and its claims." $region.name $generation $region.set) }}
     {{- end }}
-    {{- $selected := dig "spec" "selector" dict (lookup "v1" "Service" $.Release.Namespace (include "redoubt.fullname" $)) }}
     {{- if and (include "redoubt.prefersCurrent" $) $selected (not (hasKey $selected "redoubt/serves")) (not $region.witness) (not (hasKey .spec.template.metadata.labels "redoubt/serves")) }}
       {{- fail (printf "The pods of %s are from a former chart, and this upgrade would take them all out of the Service. Upgrade with the former values first, and add regions or turn endpoint.preferCurrent on afterwards." $region.name) }}
     {{- end }}

@@ -1,4 +1,4 @@
-{{/* No Job takes part in a rollout, so an interrupted upgrade leaves nothing behind that holds a region. */}}
+{{/* These Jobs take no part in a rollout, so an interrupted upgrade leaves nothing behind that holds a region. */}}
 {{- $fullname := include "redoubt.fullname" . }}
 {{- $urls := list }}
 {{- $claims := list }}
@@ -19,27 +19,8 @@
 {{- /* The volumes grow before the upgrade, because a node with a full disk is not ready, and --wait would wait for it. */}}
 {{- if $claims }}
 {{- $name := printf "%s-grow" $fullname }}
-{{- $metadata := include "redoubt.hookMetadata" (dict "top" . "name" $name "events" "pre-upgrade,pre-rollback" "weight" -1) }}
----
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  {{- $metadata | nindent 2 }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  {{- $metadata | nindent 2 }}
-rules:
-  - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch], resourceNames: {{ toJson $claims }}}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  {{- $metadata | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
-subjects:
-  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }}}
+{{- $rule := dict "apiGroups" (list "") "resources" (list "persistentvolumeclaims") "verbs" (list "get" "patch") "resourceNames" $claims }}
+{{- include "redoubt.jobAccount" (dict "top" . "name" $name "events" "pre-upgrade,pre-rollback" "weight" -1 "rules" (list $rule)) }}
 {{- $step := include "redoubt.command" (dict "top" . "name" "grow" "args" (concat (list "node" "grow-claims") $sizes)) }}
 {{- include "redoubt.hookJob" (dict "top" . "name" "grow" "events" "pre-upgrade,pre-rollback" "account" $name "tries" 2 "steps" (list $step)) }}
 {{- end }}
@@ -71,8 +52,14 @@ spec:
   {{- end }}
   {{- $steps = append $steps (include "redoubt.adminCommand" (dict "top" . "name" "protect" "args" $words)) }}
 {{- end }}
+{{- $account := "" }}
+{{- if include "redoubt.hasFormerPods" . }}
+  {{- /* The Job of former-pods.yaml does the work. The hook repeats its command, so that Helm waits for the end. */}}
+  {{- $steps = prepend $steps (include "redoubt.rollCommand" .) }}
+  {{- $account = printf "%s-roll" $fullname }}
+{{- end }}
 {{- if rest $steps }}
-{{- include "redoubt.hookJob" (dict "top" . "name" "finish" "events" "post-install,post-upgrade,post-rollback" "tries" 5 "steps" $steps) }}
+{{- include "redoubt.hookJob" (dict "top" . "name" "finish" "events" "post-install,post-upgrade,post-rollback" "account" $account "tries" 5 "steps" $steps) }}
 {{- end }}
 
 {{- if (include "redoubt.sites" . | fromJson).list }}

@@ -1,5 +1,5 @@
 {{/* The init container of a region's first pod records that it has founded the region. It may write that one ConfigMap. It also
-enlarges a new claim. The container `label` changes the labels of its own pod, and looks at those of the others. */}}
+enlarges a new claim. The container `label` changes the labels of its own pod, and reads the other pods and its region's configuration. */}}
 {{- range $region := (include "redoubt.regions" . | fromJson).list }}
 {{- $metadata := include "redoubt.metadata" (dict "top" $ "region" . "name" .set) }}
 ---
@@ -24,7 +24,8 @@ rules:
   {{- if include "redoubt.grownSize" (dict "top" $ "region" .) }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch], resourceNames: [{{ range until 5 }}data-{{ $region.set }}-{{ . }}, {{ end }}]}
   {{- end }}
-  {{- if and (include "redoubt.prefersCurrent" $) (not .witness) }}
+  {{- if include "redoubt.hasSidecar" (dict "top" $ "region" .) }}
+  - {apiGroups: [""], resources: [configmaps], verbs: [get], resourceNames: [{{ .set }}]}
   - {apiGroups: [""], resources: [pods], verbs: [list]}
   - {apiGroups: [""], resources: [pods], verbs: [patch], resourceNames: [{{ range until 5 }}{{ $region.set }}-{{ . }}, {{ end }}]}
   {{- end }}

@@ -1,3 +1,4 @@
+{{- $hasFormerPods := include "redoubt.hasFormerPods" . }}
 {{- range $region := (include "redoubt.regions" . | fromJson).list }}
 {{- $both := dict "top" $ "region" . }}
 {{- $selector := include "redoubt.selector" $both }}
@@ -18,8 +19,10 @@ spec:
   # No pod is ready without a majority, so all start at once. Updates still go one pod at a time, but do not wait
   # for a pod with a lower number that is down. checks.yaml refuses such an upgrade.
   podManagementPolicy: Parallel
+  {{- if not $hasFormerPods }}
   # The hooks of a former chart may have left a partition.
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  {{- end }}
   minReadySeconds: {{ $.Values.minReadySeconds }}
   selector:
     matchLabels:
