@@ -32,6 +32,8 @@ enum {
     /* Versions of a key: a rotation each 90 days for fifty years, and those on demand. A record
        stays below 64 KiB, and every use of the key reads it. */
     LIMIT_KEY_VERSIONS = 256,
+    /* A member of a failover group also keeps the versions of rotations that a failover lost. */
+    LIMIT_KEY_VERSIONS_MERGED = 4 * LIMIT_KEY_VERSIONS,
     LIMIT_KEY_REGIONS = 65, /* a multi-Region key lists so many regions, including former ones */
     /* Multi-Region keys in one message between regions. The bound on bytes is soft, and leaves room
        for the material in the response and for the encoding within LIMIT_HTTP_BODY. */

@@ -91,13 +91,15 @@ enum {
     LEVEL_OF_ABRIDGED_ITEMS = 12,
 };
 
-/* Not released yet */
+/* Release 0.4.0 */
 enum {
     /* A failover group can decide access by fixed regions, own multi-Region keys, and gather the
      * secrets and keys of all its members. */
     LEVEL_OF_FIXED_REGIONS = 13,
     /* An alias of a failover group has a target for each signing region. */
     LEVEL_OF_ALIAS_TARGETS = 13,
+    /* A member of a failover group refuses a key with too many versions. */
+    LEVEL_OF_BOUNDED_KEYS = 13,
     /* A version records that it is under another KMS key than its secret names. */
     LEVEL_OF_FORMER_KEYS = 13,
     /* A site can be replaced under its own name, and peers pass invited regions on. */

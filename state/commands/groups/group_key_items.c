@@ -94,10 +94,22 @@ static void replace_key(struct group_work *work, const Redoubt__Key *theirs,
     store(work, key);
 }
 
+/* A key keeps the versions of every history that it has seen, so a faulty member could enlarge its
+ * record without end. */
+static bool has_room(const struct group_work *work, const Redoubt__Key *theirs,
+                     const Redoubt__Key *local) {
+    size_t n = local->n_versions;
+
+    for (size_t i = 0; i < theirs->n_versions; i++) {
+        n += vault_key_version(local, theirs->versions[i]->number) == NULL ? 1 : 0;
+    }
+    return n <= LIMIT_KEY_VERSIONS_MERGED || work->context->level < LEVEL_OF_BOUNDED_KEYS;
+}
+
 static bool key_fits(const struct group_work *work, const Redoubt__Key *theirs,
                      const Redoubt__Key *local) {
     return key_is_from_group(theirs, work->group->id) &&
-           (local == NULL || (local->is_customers &&
+           (local == NULL || (local->is_customers && has_room(work, theirs, local) &&
                               (local->multi_region != NULL) == (theirs->multi_region != NULL)));
 }
 

@@ -1,7 +1,7 @@
 /* Stores the KMS keys, aliases and grants that arrive in a failover group's page
  * (replication/GROUPS.md, "KMS keys").
  *
- * A valid item never fails, so no caller of KMS can keep a member from taking over. A key never
+ * No caller of KMS can cause an item that fails, and so keep a member from taking over. A key never
  * loses a version, except by its own deletion. Raft thread. */
 #ifndef STATE_COMMANDS_GROUPS_GROUP_KEY_ITEMS_H
 #define STATE_COMMANDS_GROUPS_GROUP_KEY_ITEMS_H

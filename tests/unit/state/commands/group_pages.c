@@ -1,5 +1,6 @@
 /* Sends a member of a failover group pages that a real primary sends only after rare losses. */
 #include "storage/groups/group_quorum.h"
+#include "storage/groups/owned_keys.h"
 #include "tests/unit/state/commands/commands.h"
 
 enum { GROUP_ID = 7, VERSIONS_MAX = 4 };
@@ -65,6 +66,7 @@ static struct position send_page(struct page page) {
     config.name = group;
     config.account = account;
     config.prefix = prefix;
+    FIELD_SET(&config, owns_keys, true);
     config.members = members;
     config.n_members = ARRAY_LEN(members);
     FIELD_SET(&config, version, 1);
@@ -193,6 +195,56 @@ static void an_abridged_item_does_not_create_a_secret(void **state) {
     assert_null(machine_secret(&member, name));
 }
 
+/* Sends a key that has only versions which the member lacks, and returns how many it then has. */
+static size_t send_key(uint64_t stamp) {
+    static char id[] = "key";
+    static uint8_t wrapped[] = "material";
+    static Redoubt__KeyVersion versions[LIMIT_KEY_VERSIONS], *pointers[LIMIT_KEY_VERSIONS];
+    struct key_item_name item_name = key_item_of_key(id);
+    Redoubt__KeyGroup group = REDOUBT__KEY_GROUP__INIT;
+    Redoubt__Key key = REDOUBT__KEY__INIT, *keys = &key, *stored = NULL;
+    Redoubt__InboundItem item = REDOUBT__INBOUND_ITEM__INIT;
+
+    for (size_t i = 0; i < LIMIT_KEY_VERSIONS; i++) {
+        pointers[i] = &versions[i];
+        redoubt__key_version__init(&versions[i]);
+        FIELD_SET(&versions[i], number, (uint32_t)(stamp * LIMIT_KEY_VERSIONS + i));
+        FIELD_SET(&versions[i], wrapped, ((ProtobufCBinaryData){sizeof(wrapped), wrapped}));
+    }
+    FIELD_SET(&group, id, GROUP_ID);
+    group.home = east;
+    key.id = id;
+    key.group = &group;
+    key.versions = pointers;
+    key.n_versions = LIMIT_KEY_VERSIONS;
+    FIELD_SET(&key, is_customers, true);
+    FIELD_SET(&key, state, REDOUBT__KEY_STATE__KEY_ENABLED);
+    FIELD_SET(&key, created_ms, KIT_NOW);
+    FIELD_SET(&item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT);
+    FIELD_SET(&item, generation, stamp);
+    item.account = account;
+    item.name = item_name.text;
+    item.suffix = suffix;
+    item.keys = &keys;
+    item.n_keys = 1;
+    (void)send_page((struct page){stamp - 1, stamp, stamp, &item});
+    assert_int_equal(view_key(machine_view(&member), account, id, &stored), OK);
+    assert_non_null(stored);
+    const size_t n = stored->n_versions;
+
+    redoubt__key__free_unpacked(stored, NULL);
+    return n;
+}
+
+static void a_key_keeps_the_versions_of_other_histories_up_to_a_limit(void **state) {
+    const uint64_t n_fitting = LIMIT_KEY_VERSIONS_MERGED / LIMIT_KEY_VERSIONS;
+
+    for (uint64_t stamp = 1; stamp <= n_fitting; stamp++) {
+        assert_int_equal(send_key(stamp), stamp * LIMIT_KEY_VERSIONS);
+    }
+    assert_int_equal(send_key(n_fitting + 1), LIMIT_KEY_VERSIONS_MERGED);
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
@@ -201,6 +253,7 @@ int main(void) {
         TEST(an_abridged_item_keeps_exactly_the_versions_that_it_names),
         TEST(an_abridged_item_of_another_history_leaves_the_name_pending),
         TEST(an_abridged_item_does_not_create_a_secret),
+        TEST(a_key_keeps_the_versions_of_other_histories_up_to_a_limit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
