@@ -5,6 +5,7 @@ import pathlib
 import random
 import re
 import shutil
+import time
 
 import pytest
 
@@ -123,6 +124,40 @@ def test_identities_survive_an_upgrade_and_then_their_home(release):
         load.go_on(2)
         cluster.start(home)
         load.finish()
+
+
+@pytest.mark.parametrize("upgraded", [(EAST,), (WEST, EUROPE)], ids=["the home first", "the home last"])
+def test_a_home_that_is_killed_during_an_upgrade(upgraded):
+    """A primary of release 0.3.0 takes a lost home over with its asynchronous copy. The upgrade checklist therefore puts the home last."""
+    def has_moved():
+        return any("directory.automatic_move" in cluster.log_path(name).read_text() for name in (WEST, EUROPE))
+
+    def users(name):
+        return {user["UserName"] for user in cluster.client(name, service="iam", retries=5).list_users()["Users"]}
+    with Cluster() as cluster:
+        cluster.binaries = dict.fromkeys(cluster.regions, release_binary("0.3.0"))
+        cluster.start()
+        groups.create(cluster, options=("--acks", "majority", "--automatic"))
+        for name in upgraded:
+            cluster.stop(name)
+            del cluster.binaries[name]
+            cluster.start(name)
+        groups.wait_settled(cluster, EAST)
+        iam = cluster.client(EAST, service="iam", retries=5)
+        acknowledged = {iam.create_user(UserName=f"user{i}")["User"]["UserName"] for i in range(20)}
+        cluster.kill(EAST)
+        if EAST in upgraded:
+            eventually(has_moved, 90, what="the move by release 0.3.0")
+        else:
+            time.sleep(20)  # release 0.3.0 moves the home after 10 seconds
+            assert not has_moved()
+        cluster.start(EAST)
+        if EAST in upgraded:
+            eventually(lambda: groups.command(cluster, EAST, "region", "list")["identity_home"] != EAST, what="the former home's return")
+            lost = acknowledged - users(WEST)
+            assert lost <= set(re.findall(r"directory.change_lost .*?(user\d+)", cluster.log_path(EAST).read_text()))
+        else:
+            assert users(EAST) == acknowledged
 
 
 def test_nodes_change_back_and_forth_until_the_level_is_raised():
