@@ -89,7 +89,8 @@ static enum errc check_head(const struct work *work, const char *peer_region, st
     return OK;
 }
 
-/* The state may have no room for another peer. That is no reason to lose a batch. */
+/* If the region already has LIMIT_PEERS peers, the addresses of a new peer are ignored, so that the
+ * batch which carried them is still applied. */
 enum errc inbound_learn_addresses(const struct view *view, char *region, char *addresses,
                                   struct proposal **ret) {
     Redoubt__PeerSet command = REDOUBT__PEER_SET__INIT;

@@ -167,6 +167,18 @@ static void print_reverse_command(struct cli *cli) {
           config->is_witness ? " --witness" : "");
 }
 
+const json_t *region_row_find(const json_t *reply, const char *region) {
+    const json_t *row;
+    size_t i;
+
+    json_array_foreach(member_get(reply, "regions"), i, row) {
+        if (member_is(row, "name", region)) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
 bool region_row_is_trusted(const json_t *row) {
     const char *addresses = member_text(row, "addresses");
 

@@ -56,24 +56,11 @@ static bool member_at(const struct invite *invite, size_t i, struct member_addre
     return member_address_parse(member_text(member, "address"), ret) == OK;
 }
 
-/* Returns the row of ListRegions, or NULL. */
-static const json_t *find_peer(const struct invite *invite, const char *region) {
-    const json_t *row;
-    size_t i;
-
-    json_array_foreach(member_get(invite->regions, "regions"), i, row) {
-        if (member_is(row, "name", region)) {
-            return row;
-        }
-    }
-    return NULL;
-}
-
 /* --- checking the request --- */
 
 /* A name that has had a generation needs a later one, also after its removal. */
 static void choose_generation(const struct invite *invite, struct guest *guest) {
-    const json_t *row = find_peer(invite, guest->region);
+    const json_t *row = region_row_find(invite->regions, guest->region);
 
     if (!guest->is_new_region) {
         guest->generation = tls_cert_generation(invite->config->peer_cert);
@@ -84,7 +71,7 @@ static void choose_generation(const struct invite *invite, struct guest *guest) 
 
 static enum errc check_replacement(const struct invite *invite, struct guest *guest,
                                    struct err *err) {
-    const json_t *row = find_peer(invite, guest->region);
+    const json_t *row = region_row_find(invite->regions, guest->region);
 
     if (!guest->is_new_region || !region_row_is_trusted(row)) {
         return err_set(

@@ -8,6 +8,7 @@
 #include "server/setup/site.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define KEY_BEGINS "-----BEGIN PRIVATE KEY-----"
 
@@ -36,15 +37,16 @@ static enum errc read_own(const struct config *config, const char *path, enum ke
 static enum errc replace(struct copy *copy, const char *path, enum key_file_kind kind,
                          const char *text, size_t len, struct err *err) {
     AUTO(secret_fini) struct secret present = {NULL, 0};
-    const bool exists = key_file_read_bytes(path, KEY_FILE_PUBLIC, LIMIT_PEM, &present, NULL) == OK;
+    const bool exists = access(path, F_OK) == 0;
     char former[CONFIG_TEXT + sizeof(RENEWED_FORMER)];
+    enum errc code =
+        exists ? key_file_read_bytes(path, KEY_FILE_PUBLIC, LIMIT_PEM, &present, err) : OK;
 
-    if (exists && present.len == len && memcmp(present.data, text, len) == 0) {
-        return OK;
+    if (code != OK || (exists && present.len == len && memcmp(present.data, text, len) == 0)) {
+        return code;
     }
     (void)snprintf(former, sizeof(former), "%s" RENEWED_FORMER, path);
-    enum errc code = exists ? key_file_replace(former, kind, present.data, present.len, err) : OK;
-
+    code = exists ? key_file_replace(former, kind, present.data, present.len, err) : OK;
     code = code == OK ? key_file_replace(path, kind, text, len, err) : code;
     if (code == OK) {
         print(cli_notes(copy->cli), "Wrote %s.\n", path);

@@ -10,6 +10,7 @@
 #include "crypto/tls/tls_authorities.h"
 #include "crypto/tls/tls_hosts.h"
 #include "net/cloud_address.h"
+#include "server/cli/region_cli.h"
 #include "server/setup/site.h"
 
 #include <inttypes.h>
@@ -51,15 +52,9 @@ void rekey_plan_fini(struct rekey_plan *plan) {
 }
 
 const json_t *rekey_plan_find_region(const struct rekey_plan *plan, const char *region) {
-    const json_t *row;
-    size_t i;
+    const json_t *row = region_row_find(plan->regions, region);
 
-    json_array_foreach(member_get(plan->regions, "regions"), i, row) {
-        if (member_is(row, "name", region) && !cloud_address_is(member_text(row, "addresses"))) {
-            return row;
-        }
-    }
-    return NULL;
+    return cloud_address_is(member_text(row, "addresses")) ? NULL : row;
 }
 
 static size_t count_members(const struct rekey_plan *plan, const char *region) {

@@ -11,13 +11,9 @@ static enum errc run_retire(struct cli *cli, struct err *err) {
     const char *site = arg_text(cli, "name");
     AUTO(json_text_release) json_t *regions = NULL;
     AUTO(overview_fini) struct overview overview = {.n_regions = 0};
-    const json_t *row = NULL, *other;
     enum errc code = server_call(&cli->server, "ListRegions", NULL, &regions, err);
-    size_t i;
+    const json_t *row = region_row_find(regions, site);
 
-    json_array_foreach(member_get(regions, "regions"), i, other) {
-        row = member_is(other, "name", site) ? other : row;
-    }
     if (code == OK && !region_row_is_trusted(row)) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "%s is not a witness or a trusted peer of %s. `redoubt region list` shows "
