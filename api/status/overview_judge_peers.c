@@ -177,11 +177,11 @@ static void judge_cloud(struct judge *judge, const struct replication_region *to
 
     if (to->unreadable > 0) {
         REPORT(judge, PROBLEM_CLOUD_UNREADABLE,
-               "%s in AWS Secrets Manager (%s) cannot be read, so replicas are missing, out of "
+               "%s in AWS Secrets Manager (%s) cannot be copied, so replicas are missing, out of "
                "date or unchecked.",
                count_text(many, to->unreadable, "secret", "secrets"), peer->region);
-        LOOK(judge, HERE, "To see the names and AWS's reasons", "region status");
-        ADVISE(judge, REMOVE_CAUSE, "Remove the causes in AWS.");
+        LOOK(judge, HERE, "To see the names and the reasons", "region status");
+        ADVISE(judge, REMOVE_CAUSE, "Remove those causes.");
     }
     if (peer->cloud_seen_ms == 0) {
         REPORT(judge, PROBLEM_CLOUD_STALE, "AWS Secrets Manager (%s) has not been read yet.",

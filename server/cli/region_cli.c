@@ -305,10 +305,20 @@ static void print_ties(const char *region, const struct ties *ties) {
     print(stderr, "To remove the region anyway, add --force.\n");
 }
 
+/* A caller who may remove regions, but not list them, gets false. */
+static bool is_aws_peer(struct cli *cli, const char *region) {
+    AUTO(json_text_release) json_t *regions = NULL;
+    struct err ignored;
+
+    return server_call(&cli->server, "ListRegions", NULL, &regions, &ignored) == OK &&
+           cloud_address_is(member_text(region_row_find(regions, region), "addresses"));
+}
+
 static enum errc run_remove(struct cli *cli, struct err *err) {
     const char *region = arg_text(cli, "region");
     struct ties ties, ignored;
     char many[COUNT_TEXT];
+    const bool is_aws = is_aws_peer(cli, region);
     enum errc code = count_ties(cli, "ReadRegionTies", &ties, err);
 
     if (code == OK && ties.links + ties.replicas + ties.notices > 0 && !arg_on(cli, "force")) {
@@ -324,7 +334,7 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
     out_member(cli, "failed_replications", json_integer((json_int_t)ties.links));
     out_member(cli, "read_only_replicas", json_integer((json_int_t)ties.replicas));
     cli_sentence(cli, "{region} is no longer a peer of {here}.", NULL);
-    if (!arg_on(cli, "json")) {
+    if (!arg_on(cli, "json") && !is_aws) {
         print(stderr, "If its machines are in other hands: redoubt rekey stolen %s\n", region);
     }
     if (ties.links > 0) {

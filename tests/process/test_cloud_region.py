@@ -11,6 +11,7 @@ import time
 import botocore.exceptions
 import pytest
 
+import groups
 from cloud_service import HERE, REGION, Moto, Proxy, everywhere, open_places
 from cluster import ACCOUNT, BINARY, Cluster, eventually, statuses, wait_in_sync
 
@@ -153,6 +154,22 @@ def test_a_role_reads_another_account_within_a_budget(place):
     assert {value_of(place.here, name) for name in came} == {"theirs"}
     region_command(place.home, "remove", "eu-central-2", "--force")
     proxy.close()
+
+
+def test_names_that_a_failover_group_owns_are_reported(places):
+    service = places[0].service
+    places[0].there.create_secret(Name="owned/db", SecretString="theirs")
+    with Cluster() as home:
+        home.start()
+        groups.command(home, HERE, "protect", "--yes")
+        region_command(home, "add", "eu-central-2", "--address", service.address(name="owned/*", account=ACCOUNT))
+        eventually(lambda: "A failover group owns this name" in region_command(home, "status"), what="the reason")
+        assert "cloud_unreadable" in groups.run(home, HERE, "status", "--json").stdout
+        region_command(home, "add", "eu-central-2", "--address", service.address(name="owned/*", account="444455556666"))
+        eventually(lambda: "cloud_unreadable" not in groups.run(home, HERE, "status", "--json").stdout, what="the cure")
+        eventually(lambda: "1 secret is a replica" in groups.run(home, HERE, "region", "remove", "eu-central-2").stderr, what="the replica")
+        region_command(home, "add", "eu-central-3", "--address", service.address(name="nothing"))
+        assert "rekey" not in region_command(home, "remove", "eu-central-3")
 
 
 def test_replicas_stay_when_most_secrets_are_gone_at_once(places):

@@ -7,6 +7,7 @@
 #include "replication/wire.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
+#include "storage/groups/groups.h"
 #include "storage/origin.h"
 #include "transfer/aws/service_secret.h"
 #include "transfer/moved_item.h"
@@ -283,8 +284,19 @@ static bool is_name_kept(Redoubt__Verdict verdict) {
            verdict == REDOUBT__VERDICT__VERDICT_PROMOTED;
 }
 
-static void judge_verdict(const struct cloud_context *context, const char *name,
-                          Redoubt__Verdict verdict, struct cloud_pull *pull) {
+static bool is_name_of_group(const struct cloud_context *context, const char *account,
+                             const char *name) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    struct view *view = view_new(context->engine);
+    const bool is_owned = view != NULL && view_groups(view, &groups) == OK &&
+                          groups_find_secret(groups, account, name) != NULL;
+
+    view_free(view);
+    return is_owned;
+}
+
+static void judge_verdict(const struct cloud_context *context, const char *account,
+                          const char *name, Redoubt__Verdict verdict, struct cloud_pull *pull) {
     pull->is_changed = verdict == REDOUBT__VERDICT__VERDICT_APPLIED;
     if (pull->is_changed || verdict == REDOUBT__VERDICT__VERDICT_STALE) {
         return;
@@ -293,6 +305,11 @@ static void judge_verdict(const struct cloud_context *context, const char *name,
              F_U64("verdict", verdict));
     if (verdict == REDOUBT__VERDICT__VERDICT_KEY_UNUSABLE) {
         fail(pull, PULL_REFUSED, "The replica's KMS key in this region cannot be used.");
+    } else if (verdict == REDOUBT__VERDICT__VERDICT_NAME_TAKEN &&
+               is_name_of_group(context, account, name)) {
+        fail(pull, PULL_REFUSED,
+             "A failover group owns this name. Add account= with an unprotected account to the "
+             "peer's address, or import the secret.");
     } else if (!is_name_kept(verdict)) {
         fail(pull, PULL_REFUSED, "This region does not accept the secret (cloud.not_taken).");
     }
@@ -318,7 +335,7 @@ static enum errc bring(const struct cloud_context *context, struct moved_secret 
             return code;
         }
     }
-    judge_verdict(context, (*secret)->record->name, verdict, pull);
+    judge_verdict(context, bringing->account, (*secret)->record->name, verdict, pull);
     if (pull->outcome == PULL_READ && !pull->accepts_older &&
         lacks_listed_change((*secret)->record, bringing)) {
         fail(pull, PULL_BEHIND,

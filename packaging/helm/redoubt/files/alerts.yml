@@ -637,7 +637,7 @@ groups:
           problems: cloud_unreadable
           runbook: docs/reference/moving.md#secrets-that-aws-refuses
           summary: Region {{ $labels.region }} cannot read {{ $value }} secrets of AWS Secrets Manager in {{ $labels.peer }}.
-          description: Their replicas are missing, out of date or unchecked. Run `redoubt region status` in {{ $labels.region }} for their names and AWS's reasons.
+          description: Their replicas are missing, out of date or unchecked. Run `redoubt region status` in {{ $labels.region }} for their names and the reasons.
 
       # ---- Failover groups ----
 
