@@ -18,7 +18,7 @@
 /* Opens cli->server, unless the command names files. *paths is filled for a local node. */
 static enum errc open_trail(struct cli *cli, bool is_region, struct audit_paths *paths,
                             struct err *err) {
-    const char *place = arg_text(cli, arg_given(cli, "endpoint") ? "endpoint" : "config");
+    const char *place = arg_text(cli, arg_text(cli, "endpoint") != NULL ? "endpoint" : "config");
     enum errc code;
 
     if (arg_given(cli, "files")) {
@@ -252,7 +252,7 @@ static void print_other_nodes(struct cli *cli) {
 }
 
 static enum errc run_search(struct cli *cli, struct err *err) {
-    const bool is_region = arg_on(cli, "all-nodes") || arg_given(cli, "endpoint");
+    const bool is_region = arg_on(cli, "all-nodes") || arg_text(cli, "endpoint") != NULL;
     struct search search = {.terms = {.since = json_string_value(member_get(cli->request, "since")),
                                       .until = json_string_value(member_get(cli->request, "until")),
                                       .user = arg_text(cli, "user"),

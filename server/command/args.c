@@ -433,6 +433,19 @@ static enum errc find_default_server(struct cli *cli, const struct arg *arg,
                      cli, arg->kind == ARG_SERVER ? "--config or --endpoint" : "--config", err);
 }
 
+/* Handles an --endpoint that is an alternative to --config and to files. If none of them was given,
+ * the endpoint of AWS's settings applies, unless the caller can read a node's configuration. */
+static bool needs_default_endpoint(const struct cli *cli, const struct arg *arg) {
+    const char *config = default_config();
+    bool needs =
+        arg->kind == ARG_ENDPOINT && arg != cli->command->args && arg[-1].kind == ARG_CONFIG;
+
+    for (const struct arg *other = cli->command->args; needs && other < arg; other++) {
+        needs = other->group != arg->group || !cli->values[other - cli->command->args].is_given;
+    }
+    return needs && (config == NULL || access(config, R_OK) != 0);
+}
+
 static enum errc complete(struct cli *cli, const struct arg *arg, struct err *err) {
     struct arg_value *value = &cli->values[arg - cli->command->args];
     char name[LABEL];
@@ -451,6 +464,7 @@ static enum errc complete(struct cli *cli, const struct arg *arg, struct err *er
     if (arg_has_default_config(arg)) {
         return find_default_server(cli, arg, value, err);
     }
+    value->text = needs_default_endpoint(cli, arg) ? signed_client_endpoint() : NULL;
     return arg_is_required(arg) && arg->group == 0
                ? cli_usage(cli, err, "%s is missing", label(arg, name))
                : OK;
