@@ -1,6 +1,6 @@
 # Redoubt. Presets: release, dev (ASan and UBSan), tsan; see CMakePresets.json. `tests/run` runs the tests.
 cmake_minimum_required(VERSION 3.25)
-project(redoubt VERSION 0.3.0 LANGUAGES C)
+project(redoubt VERSION 0.4.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON)

@@ -1,5 +1,5 @@
 /* The names with which nodes and clients talk about the members of a failover group
- * (docs/balancers.md). */
+ * (docs/reference/balancers.md). */
 #ifndef NET_MEMBER_HEADERS_H
 #define NET_MEMBER_HEADERS_H
 

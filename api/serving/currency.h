@@ -1,4 +1,5 @@
-/* Knows whether this node's region is a current member of its failover groups (docs/balancers.md).
+/* Knows whether this node's region is a current member of its failover groups
+ * (docs/reference/balancers.md).
  *
  * The region's leader reaches the verdict (replication/groups/group_currency.h), and
  * api/serving/currency_check.h brings it to every node. Any thread may call these functions, and

@@ -10,8 +10,9 @@
  * another refusal. It stays with the endpoint that answered. Credentials are renewed before they
  * expire, at the endpoint that is being tried.
  *
- * The client asks for a member that is current (docs/balancers.md), and says on standard error when
- * it has to leave or use one that is not. GetSecretValue never goes back to an older version.
+ * The client asks for a member that is current (docs/reference/balancers.md), and says on standard
+ * error when it has to leave or use one that is not. GetSecretValue never goes back to an older
+ * version.
  *
  * Calls block. One thread at a time may use a client. No thread outlasts a call. */
 #ifndef SERVER_APP_APP_CLIENT_H

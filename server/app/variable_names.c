@@ -7,7 +7,8 @@
 #include <strings.h>
 
 /* The right to write a secret must not become the right to run code on the machines that read it.
- * A "*" at the start or the end of a pattern matches any text. docs/run.md summarizes this table.
+ * A "*" at the start or the end of a pattern matches any text. docs/reference/programs.md
+ * summarizes this table.
  */
 static const struct {
     const char *reason;

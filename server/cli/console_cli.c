@@ -59,7 +59,7 @@ const struct command console_commands[] = {
      .works_anywhere = true,
      .summary = "Print a link that signs you in to the web console once",
      .args = ARGS(OPT_SERVER, OPT_JSON),
-     .example = "--endpoint https://secrets.example.com:7400",
+     .example = "--endpoint https://secrets.example.com",
      .run = print_link},
     {0},
 };

@@ -354,7 +354,7 @@ const struct command login_commands[] = {
          "and refresh its credentials.",
      .args = ARGS(OPT_SWITCH("remote", "Use a browser on another device, and paste a code"),
                   OPT_APP_REMOTE, OPT_JSON),
-     .example = "--endpoint https://secrets.example.com:7400\n--remote --profile redoubt",
+     .example = "--endpoint https://secrets.example.com\n--remote --profile redoubt",
      .check = app_options_check,
      .run = run_login},
     {.words = "logout",

@@ -156,6 +156,12 @@ def test_without_prefer_current_only_turns_need_rights_to_pods(site, nodes, valu
     assert any("pods" in rule["resources"] for rule in objects["Role", EAST]["rules"]) == has_sidecar
 
 
+def test_several_regions_refuse_a_former_image(site):
+    two = [{"name": "us-east-1", "nodes": 3}, {"name": "eu-west-1", "nodes": 1}]
+    assert "raise image.tag" in site.render({"regions": two, "image": {"tag": "0.3.0"}}, fails=True)
+    site.render({"image": {"tag": "0.3.0"}})
+
+
 def test_no_role_reaches_secrets_or_workloads(site):
     objects = site.render({**EVERYTHING, "protect": True, "persistence": {"initialSize": "1Gi"}})
     site.submit(objects)

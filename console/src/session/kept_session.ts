@@ -1,4 +1,4 @@
-// Keeps the session across reloads, and shares it with new tabs (docs/console.md, "What the browser keeps").
+// Keeps the session across reloads, and shares it with new tabs (docs/reference/console.md, "What the browser keeps").
 //
 // The session is encrypted with AES-GCM. The ciphertext is in sessionStorage, and the key is in a cookie without an expiry date, which the
 // browser drops at a restart unless it restores its tabs. Microsoft's MSAL divides its token cache in the same way. Deleting the cookie

@@ -53,6 +53,10 @@
 {{- end }}
 
 {{- with .Values }}
+  {{- $tag := toString (.image.tag | default "") }}
+  {{- if and (regexMatch "^0\\.[0-3]\\.[0-9]+$" $tag) (not .image.digest) (gt (len (include "redoubt.sites" $ | fromJson).list) 1) }}
+    {{- fail (printf "With several regions, this chart needs the image of release 0.4.0 or later, but image.tag is %s. Remove or raise image.tag." $tag) }}
+  {{- end }}
   {{- if and .identityHome (not (has .identityHome $names)) (not (hasKey .peers .identityHome)) }}
     {{- fail (printf "identityHome is %s, which is in neither regions nor peers." .identityHome) }}
   {{- end }}
