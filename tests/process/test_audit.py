@@ -160,7 +160,7 @@ def test_tampering_is_found(one):
 
 
 def test_another_key(one):
-    """docs/reference/keys.md, "How each key is replaced": the trail begins anew, and the former one is still verified by the key that was noted."""
+    """docs/security.md, "Replace every key": the trail begins anew, and the former one is still verified by the key that was noted."""
     one.start()
     one.client(REGION).create_secret(Name="a", SecretString=CANARY)
     noted = audit(one, "key").strip()

@@ -87,8 +87,7 @@ def test_failover_groups():
         groups.wait_identities(cluster, WEST)
         groups.wait_identities(cluster, THIRD)
         machines.follow(manual["Test a group"], looks=["failover-group test"])
-        eventually(lambda: machines.type(f"sudo redoubt switchover --to {WEST} --dry-run")[1] == "0", what="a home that can move")
-        machines.follow(manual["Switch over"])
+        machines.follow(sections("switch-over.md")["Switch"], looks=["--dry-run"])
         assert groups.wait_settled(cluster, WEST)["primary"] == WEST
         eventually(lambda: machines.type(f"sudo redoubt switchover --to {THIRD} --dry-run")[1] == "0", what="a copy from the new home")
 
@@ -97,7 +96,8 @@ def test_failover_groups():
             machines.run(f"sudo redoubt region pause {region} # in {WEST}")
         cluster.client(WEST).put_secret_value(SecretId="app/db", SecretString="unsent")
         machines.stop(WEST)
-        machines.follow(manual["When the primary is lost"])
+        fail_over = sections("disasters.md")["Fail over"]
+        machines.follow(fail_over.replace(WEST, THIRD).replace(EAST, WEST).replace("epoch 2", "epoch 3"))
         assert value(cluster, THIRD) == "first"
 
         machines.start(WEST)
