@@ -14,7 +14,7 @@ PAGE_OF_CHECKS = "checked.md"  # It says how to run Redoubt's own tests.
 GENERATED = ("operations.md", "metrics.md")
 PRINTED = (*GENERATED, "administration.md", "commands.md", "configuration.md")  # These pages count as reference.
 FOR_DEVELOPERS = ("reference/aws.md", "reference/libraft.md", "reference/parts.md")
-WORDS_MAX, FIRST_WORDS_MAX = 45_000, 5_000
+ALL_WORDS_MAX, WORDS_MAX, FIRST_WORDS_MAX = 80_000, 40_000, 3_500
 TEST = re.compile(r"\btest_\w+|\btests/\w+")
 LEVEL = re.compile(r"\blevel\s+\d+\b|\bregion\s+level\b", re.I)
 DATE = re.compile(r"\b20\d\d-\d\d-\d\d\b|\b(January|February|March|April|May|June|July|August|September|October|November|December)\s+20\d\d\b")
@@ -40,12 +40,15 @@ def findings(name: str, text: str) -> Iterator[str]:
 
 def too_long(pages: dict[str, str]) -> Iterator[str]:
     """The index begins with a numbered list of the pages that a safe production needs."""
-    words = {name: len(text.split()) for name, text in pages.items() if "/" not in name and name not in PRINTED}
+    words = {name: len(text.split()) for name, text in pages.items() if name not in PRINTED}
+    words["administration.md"] = len(pages["administration.md"].partition("\n## Operations")[0].split())
+    manual = [name for name in words if "/" not in name and name not in PRINTED]
     first = re.findall(r"(?m)^\d\. \[(\S+)\]", pages[INDEX])
-    for what, names, limit in (("the manual", list(words), WORDS_MAX), ("its first pages", first, FIRST_WORDS_MAX)):
+    for what, names, limit in (("all written pages", list(words), ALL_WORDS_MAX), ("the manual", manual, WORDS_MAX),
+                               ("its first pages", first, FIRST_WORDS_MAX)):
         count = sum(words[name] for name in names)
         if count > limit:
-            yield f"There are {count} words in {what}, and the limit is {limit}. Cut text, or move details to docs/reference/."
+            yield f"There are {count} words in {what}, and the limit is {limit}. Cut what the program's help or another page already says."
 
 
 def main() -> int:

@@ -103,3 +103,25 @@ def test_a_refused_grant_leaves_nothing_and_says_what_to_do(admin):
     admin("user", "create", "dee", "--secret", "a/*", "--write")
     admin("access", "grant", "--secret", "b/*", "--user", "dee", "--write")
     assert "grant to a group" in admin("access", "grant", "--secret", "c/*", "--user", "dee", "--write", status=1)
+
+
+def test_a_role_keeps_its_grant_in_a_protected_account_that_loses_its_primary():
+    with Cluster() as cluster:
+        root, admin = cluster.start().client(EAST), Shell(cluster, EAST)
+        admin("protect", "--yes")
+        key = cluster.client(EAST, service="kms").create_key()["KeyMetadata"]["Arn"]
+        for name in ("team/db", "teams/db"):
+            root.create_secret(Name=name, SecretString="one", KmsKeyId=key)
+        trust = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}]}
+        role = cluster.client(EAST, service="iam").create_role(RoleName="web", AssumeRolePolicyDocument=json.dumps(trust))["Role"]["Arn"]
+        admin("access", "grant", "--secret", "team/*", "--role", "web", "--write")
+        admin("user", "create", "eve", "--policy", "AdministratorAccess")
+        sts = cluster.client(EAST, service="sts", retries=5, **new_key(admin, "--user", "eve"))
+        session = sts.assume_role(RoleArn=role, RoleSessionName="web")["Credentials"]
+        api = cluster.client(EAST, via=WEST, retries=10, access_key=session["AccessKeyId"], secret_key=session["SecretAccessKey"],
+                             session_token=session["SessionToken"])
+        cluster.wait_idle()
+        cluster.kill(EAST)
+        api.put_secret_value(SecretId="team/db", SecretString="two")
+        assert api.get_secret_value(SecretId="team/db")["SecretString"] == "two"
+        denied(api.get_secret_value, SecretId="teams/db")
