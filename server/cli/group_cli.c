@@ -547,8 +547,9 @@ const struct command failover_group_commands[] = {
      .works_anywhere = true,
      .summary = "Keep all secrets with a prefix in several regions, with a movable primary",
      .description = "The command checks every member first, and then waits for the first copy. "
-                    "Existing replicas are adopted. Keys with the same alias and functions with "
-                    "the same name need no mapping. A dry run that finds obstacles exits with "
+                    "Existing replicas are adopted. A key that a secret names by an alias needs no "
+                    "mapping if every member has that alias. Neither does a function with the same "
+                    "name. A dry run that finds obstacles exits with "
                     "3.\nThe defaults are --acks 1, --no-automatic and --reads local. A group of a "
                     "whole account also has --take-keys.",
      .args =
