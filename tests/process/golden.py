@@ -31,7 +31,7 @@ POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal"
 TAGS = [{"Key": "team", "Value": "golden"}, {"Key": "empty", "Value": ""}]
 WINDOW_DAYS = 30
 TURN_SECONDS = 600
-LEFT_OUT = ("LOG", "OPTIONS", "LOCK", "root-account")  # they name the machine or its paths, and a start creates them again
+LEFT_OUT = ("LOG", "OPTIONS", "LOCK", "root-account", "machine")  # they name the machine or its paths, and a start creates them again
 
 
 class Folder(Cluster):
@@ -113,8 +113,9 @@ def make(level):
     with Functions() as functions, Folder(functions=functions.url) as folder:
         functions["rotate"] = idle
         folder.start()
+        kept = golden_level_13.fill_theft(folder)
         fill(folder)
-        kept = golden_access.fill(folder)
+        kept |= golden_access.fill(folder)
         golden_level_7.fill(folder, kept)
         golden_level_8.fill(folder, kept)
         golden_level_9.fill(folder)
