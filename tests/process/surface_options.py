@@ -13,9 +13,16 @@ VALUES = {"account": ACCOUNT, "address": ADDRESS, "as": "plain-json", "at": "202
           "from": f"http://{ADDRESS}", "host": "localhost", "lambda-endpoint": f"http://{ADDRESS}", "lifetime": "60",
           "members": f"{NODE}={ADDRESS},{ADDRESS}", "node": NODE, "nodes": "3", "path": "/a/", "port": "7400", "region": REGION,
           "regions": REGION, "since": "2026-01-01T00:00:00Z", "start": "no", "throttle": "5", "tls": "no", "to": f"http://{ADDRESS}",
-          "until": "2026-01-01T00:00:00Z"}
+          "until": "2026-01-01T00:00:00Z", "acks": "1", "existing-keys": "no", "now": "no", "reads": "local", "remove": "all", "status": "500",
+          "restore": NODE, "discard": NODE,
+          **dict.fromkeys(("add-region", "add-witness", "drop-name", "keep-name", "of", "remove-region", "remove-witness", "without", "witness"),
+                          REGION),
+          **dict.fromkeys(("expires", "poll", "restart-interval", "settle", "spread", "stop-timeout", "timeout"), "10m"),
+          **dict.fromkeys(("after", "count", "days", "generation", "recovery-days", "seed", "skip"), "7")}
+OWN_VALUES = {"failover": {"to": REGION}, "switchover": {"to": REGION}, "fault": {"to": REGION, "drop": "request"}}  # by a command's first word
 ARGUMENTS = {"REGION": REGION, "REGION[/NODE]": REGION, "A": "us-east-1", "B": REGION, "ID": NODE, ACCOUNT: ACCOUNT, "TIME": "1s", "PERCENT": "5",
              "[REGION=]HOST[:PORT][,NAME...]...": "localhost"}
+WITH_ENDPOINT = {"--region=", "--profile=", "--ca="}  # a usage line may leave these out
 
 
 class Prober:
@@ -34,7 +41,7 @@ class Prober:
     def accepts_both_spellings(self, command: str, options: list[str]) -> bool:
         usual, other = [], []
         for option in options:
-            value = VALUES.get(option.strip("-="), "file")
+            value = (VALUES | OWN_VALUES.get(command.partition(" ")[0], {})).get(option.strip("-="), "file")
             usual += [option[:-1], value] if option.endswith("=") else []
             other += [option + value] if option.endswith("=") else [option, "yes"]
         # A switch that has begun to take a value is only noticed as the last word, so each switch gets a probe of its own.
@@ -48,17 +55,16 @@ class Prober:
         return {option for option in options if self.accepts_both_spellings(command, [option])}
 
     def discover(self) -> dict[str, set[str]]:
-        """Tries every option of the help on every command, which also finds the options that a command accepts and ignores. The keys are the
-        commands with their required arguments. A command without an option parser is left out."""
-        text = subprocess.run([self.program, "help"], check=True, capture_output=True, text=True).stdout
-        usages = re.findall(r"^  redoubt (.*)", text, re.M)
-        options = {name + ("=" if value else "") for usage in usages for name, value in re.findall(r"(--[a-z0-9-]+)( [\w/])?", usage)}
+        """Tries the options of each command's usage in the manual, and those that reach a server. The keys are the commands with their
+        required arguments. A command without an option parser is left out."""
+        text = subprocess.run([self.program, "manual", "--markdown"], check=True, capture_output=True, text=True).stdout
+        usages = re.findall(r"^### redoubt .*\n(?:.*\n)*?    redoubt (.*)", text, re.M)
         found = {}
         for usage in usages:
             words = re.split(r" (?:--|\(|\[(?!REGION=))", usage)[0].split()
             command = " ".join(word if re.fullmatch(r"[a-z-]+", word) else ARGUMENTS.get(word, "file") for word in words)
+            options = {name + ("=" if value else "") for name, value in re.findall(r"(--[a-z0-9-]+)( [\w/])?", usage)}
             if self.accepts(command, []):
-                accepted = self.confirm(command, options)
-                abbreviations = {short for short in accepted for name in accepted if name != short and name.startswith(short.rstrip("="))}
-                found[command] = accepted - {short for short in abbreviations if short.replace("=", " ") not in usage}
+                found[command] = self.confirm(command, options | (WITH_ENDPOINT if "--endpoint=" in options else set()))
+        assert found, "the manual has no usage lines"
         return found

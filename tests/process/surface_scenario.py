@@ -2,19 +2,21 @@
 
 Every subject in a recording names a step of this file, so a step must not change while a recording has it. New steps may be added."""
 import json
+import time
 from typing import Any
 
 import backups
 from administrator import make_user
 from cluster import ACCOUNT, DOOR_OFFSETS, PORT_STEP, eventually, wait_in_sync
 from rotations import Region
-from surface_observer import ADMINISTRATOR, Observer, Surface
+from surface_observer import ADMINISTRATOR, Observer, Surface, shape
 
 EAST, WEST, THIRD = "us-east-1", "eu-west-1", "ap-south-1"
 WAYS = ("socket", "signed")
 POLICY = {"Version": "2012-10-17", "Statement": [{"Sid": "All", "Effect": "Allow", "Action": "*", "Resource": "*"}]}
 TRUST = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}]}
 NO_NODE = "00000000000000ab"
+TENANT = "111122223333"
 
 WITHOUT_A_SERVER = """
     version | version --json | --version | -V | help | --help | -h | help region | help region list | region --help | region list --help
@@ -201,6 +203,66 @@ class Scenario(Observer):
         for line in ("switchover --to eu-west-1", "switchover --to us-east-1", "failover-group delete apps"):
             self.command(line + " --json --config {east}")
 
+    def commands_of_0_4(self) -> None:
+        for text in ("first", "second"):
+            self.run("secret put team/db --config {east}", text=text)
+        self.command("whoami --json --endpoint {east_url} --region us-east-1")
+        for line in lines("""
+                whoami | secret rollback team/db --yes | secret rollback absent --yes | secret list --at-risk
+                user create carol --secret team/* --write | user create carol --secret team/* --if-missing
+                access grant --secret shared --user carol | access grant --secret shared --user nobody | access revoke --secret shared --user carol
+                rotation disable rotating | rotation enable rotating --days 30 --now no | rotation enable absent --days 30
+                config set api.forward=true --dry-run | config set api.forward=true | config set api.forward=true --region eu-west-1
+                config set no.such=setting | config list | config show --all | config unset api.forward
+                config unset api.forward --region eu-west-1 | authority add ca.crt | authority list | authority remove absent
+                region lost-identities | region lost-identities --acknowledge | region accept-state | region retire eu-west-1"""):
+            self.command(line + " --json --config {east}")
+        self.command("certificate install api.crt api.key --dry-run --config {east}")
+        self.protect()
+        self.undo()
+        self.rekey()
+
+    def protect(self) -> None:
+        """The account is a new one, because the promotions have left different secrets of one name in the first."""
+        self.run(f"account create {TENANT} --name tenant --config {{east}}")
+        self.run(f"import json a.json --account {TENANT} --config {{east}}")
+        for options in ("--dry-run", "--yes", "--dry-run"):
+            self.command(f"protect --account {TENANT} {options} --json --config {{east}}")
+        self.values["group"] = self.command("failover-group list --json --config {east}")["groups"][0]["name"]
+        requests: list[tuple[str, dict[str, Any]]] = [
+            ("ListLockedKeys", {}), ("ListNameReaders", {"group": "{group}", "name": WEST}), ("ListRegionalKeys", {"account": ACCOUNT, "all": True}),
+            ("ListRegionalSecrets", {"account": ACCOUNT}), ("ListEndpoints", {}),
+            ("ListAccessGains", {"account": ACCOUNT, "group": "planned", "regions": f"{EAST},{WEST}"}),
+            ("ChangeSettings", {"scope": WEST, "document": '{"api.forward": "true"}'}), ("ListSettings", {}),
+            ("ChangeSettings", {"scope": WEST, "document": '{"api.forward": null}'}), ("AcknowledgeLostIdentities", {"how": "dry-run"})]
+        for operation, members in requests:
+            self.request("signed", self.east, operation, is_read=operation.startswith("List"), **members)
+        self.command("failover-group delete {group} --json --config {east}")
+
+    def undo(self) -> None:
+        self.run("user create dave --config {east}")
+        moment = int(time.time()) + 1
+        self.values["moment"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment))
+        eventually(lambda: time.time() > moment + 1, what="the end of that second")
+        self.run("user delete dave --config {east}")
+        backups.wait_safe(self.cluster, EAST)
+
+        def compare() -> tuple[set[str], Any] | None:
+            status, response = self.send("signed", self.east, "ListChangesSince", at_ms=moment * 1000)
+            return ({f"status={status}"} | shape(response), response) if response.get("done") else None
+        self.observe("signed ListChangesSince {moment}", lambda: eventually(compare, every=0.2, what="the comparison"), is_read=False)
+        for options in ("--dry-run", "--yes", "--dry-run"):
+            self.command(f"backup undo user/dave --at {{moment}} {options} --json --config {{east}}")
+
+    def rekey(self) -> None:
+        """No node is shut out, because the later steps need them all."""
+        eventually(lambda: self.run("rekey leaked --dry-run --config {east}").returncode == 0, 60, 0.5, "the certificates on record")
+        self.values["stolen"] = self.cluster.node_id(next(node for node in self.cluster.nodes_of(EAST) if node != self.east))
+        for line in lines("""
+                list | stolen {stolen} --dry-run | stolen absent | authority --dry-run | leaked --dry-run | leaked --keep-authority | continue
+                files | list | accept | secrets | secrets --force | accept | accept --undo"""):
+            self.command(f"rekey {line} --json --config {{east}}")
+
     def promote(self, way: str) -> None:
         """EAST stays up, so the promotion is forced. Each way has its own secrets."""
         kept, deleted, returned = (f"{way}-{name}" for name in ("kept", "deleted", "returned"))
@@ -278,6 +340,7 @@ def run(expected: Surface) -> Surface:
         for way in (*WAYS, "command"):
             scenario.promote(way)
         scenario.commands_of_0_3()
+        scenario.commands_of_0_4()
         scenario.root_key_and_nodes()
         scenario.restore()
         return scenario.surface

@@ -7,14 +7,14 @@ import surface
 import surface_scenario
 from cluster import BINARY
 
-VERSIONS = ("0.2.0", "0.3.0")
+VERSIONS = ("0.2.0", "0.3.0", "0.4.0")
 # Differences that were made on purpose, as (subject, fact, reason). The first two are regular expressions that must match completely.
 INTENDED = [
     ("signed AddRegion .*", ".*", "AddRegion is refused to signed requests (CHANGELOG.md, Security)."),
     ("options of region (remove|list|pause|resume).*", "--(address=|ca-sha256=)", "0.2.0 parsed these, but refused them except for `add`."),
     ("options of region (add|list|pause|resume).*", "--force", "0.2.0 parsed this, but refused it except for `remove`."),
     ("options of region (add|remove|pause|resume).*", "--json", "0.2.0 parsed this, but refused it except for `list`."),
-    ("redoubt version --json", ".*:null", "The recorded program was built from an archive, so it knows no commit."),
+    ("redoubt version --json", r"\.(commit|modified):.*", "A program that is built from an archive knows no commit."),
     ("members of ListRegions", r"reply\.regions\[\]\.state", "The manual listed this member, but no server ever sent it."),
 ]
 
