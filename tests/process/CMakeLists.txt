@@ -39,13 +39,13 @@ endif()
 set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
 # Only the tests of packaging and of other projects' tools may stay outside CI, and the one that takes the whole machine for ten minutes.
 set(CLIENTS tools_go tools_java tools_python tools_rust)
-set(ALL bare_debian false_alarms helm helm_regions helm_upgrades install kit_downloads packages portable
+set(ALL bare_debian false_alarms helm helm_former helm_regions helm_upgrades install kit_downloads packages portable
     signing_helper tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault ${CLIENTS})
 
 # These files never run under AddressSanitizer and UndefinedBehaviorSanitizer. They measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
 set(WITHOUT_SANITIZERS bare_debian production production_backup production_endpoint production_stolen stolen endpoint cures_endpoint agent_systemd back_in_time balancers backup backup_drill backup_moments backup_page backup_secrets backup_undo_load budget build_scripts canary clients crash databases dev dev_faults
-    dev_moves dev_nodes directory false_alarms faults_page helm helm_regions helm_upgrades help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
+    dev_moves dev_nodes directory false_alarms faults_page helm helm_former helm_regions helm_upgrades help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js kit_cli kit_downloads kit_guide kit_neighbours kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring monitoring_expiry packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
@@ -88,10 +88,10 @@ needs(valgrind budget)
 needs("mount;procps" run)
 needs(libinih-dev group_copies groups upgrade) # to build release 0.1.0
 needs("zsh;fish;mandoc;man-db" help)
-needs("curl;jq" backup_page helm helm_regions helm_upgrades manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
+needs("curl;jq" backup_page helm helm_former helm_regions helm_upgrades manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
 needs(mount cures_nodes audit authorities proxies backup_targets databases full_disk monitoring runbooks_machines)
 needs("mount;e2fsprogs" backup_target_faults sick_nodes)
-needs(iproute2 cut_off dev_moves helm helm_regions helm_upgrades history history_regions manual_tools packages tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
+needs(iproute2 cut_off dev_moves helm helm_former helm_regions helm_upgrades history history_regions manual_tools packages tools_ansible tools_group_keys tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
 needs(g++ tools_sdks)
 needs(iproute2 ${CLIENTS})
 needs("maven;default-jdk-headless;postgresql" tools_java)
@@ -105,7 +105,7 @@ needs("iproute2;golang-go;ca-certificates" soak)
 needs("build-essential;debhelper;rpm;mmdebstrap;systemd;systemd-container;skopeo;umoci" packages portable)
 needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd production production_backup production_endpoint production_stolen)
 needs("mmdebstrap;mount" bare_debian)
-needs("mount;procps;binutils" helm helm_regions helm_upgrades)
+needs("mount;procps;binutils" helm helm_former helm_regions helm_upgrades)
 needs("lintian;curl;jq" packages)
 needs("cpio;iproute2;mount;qemu-user-static;python3-pip;python3-venv;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
 
@@ -119,7 +119,7 @@ set(RELEASES_upgrade 0.1.0 0.2.0 0.3.0)
 set(FILES_console tests/process/browser)
 set(FILES_js tests/process/js)
 set(FILES_soak tests/process/porcupine)
-set(FILES_surface tests/golden/surface_0.2.0.txt tests/golden/surface_0.3.0.txt tests/process/surface_scenario.py)
+set(FILES_surface tests/golden/surface_0.2.0.txt tests/golden/surface_0.3.0.txt tests/golden/surface_0.4.0.txt tests/process/surface_scenario.py)
 
 # No other suite on real time runs beside these files. `production` runs eleven machines, and took five times as long beside two browsers. The others
 # compile programs, as `soak` does with its checker, or run nodes under qemu, which may otherwise miss the timeout of a TLS handshake.

@@ -5,6 +5,7 @@ import contextlib
 import json
 import signal
 import subprocess
+import threading
 import time
 
 import pytest
@@ -156,3 +157,21 @@ def step(name, application):
     yield
     print(f"{name}: {time.monotonic() - began:.0f} s")
     application.goes_on("s1")
+
+
+@contextlib.contextmanager
+def one_at_a_time(site):
+    """Fails if two of three pods are ever not ready at once, or if none restarts."""
+    counts, ends = set(), threading.Event()
+
+    def count():
+        while not ends.wait(0.3):
+            counts.add(sum(any(row["type"] == "Ready" and row["status"] == "True" for row in pod["status"].get("conditions", ()))
+                           for pod in pods(site)))
+    (thread := threading.Thread(target=count)).start()
+    try:
+        yield
+    finally:
+        ends.set()
+        thread.join()
+    assert min(counts) == 2

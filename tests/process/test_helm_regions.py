@@ -1,49 +1,16 @@
-"""The chart with regions of one node, a lost region, and the releases of former charts."""
-import contextlib
+"""The chart with regions of one node, and with a lost region."""
 import json
 import re
-import threading
 import time
 
-import pytest
-
-from chart_site import CHART, EAST, PAGE, SECTIONS, SPACE, WEST, put, wait_serving
+from chart_site import EAST, PAGE, SECTIONS, SPACE, WEST, put, wait_serving
 from chart_site import find_programs, start_site  # noqa: F401
-from chart_tools import NAMES, VALUES, builds, pods, regions, start_reading, step, wait_rolled_out
+from chart_tools import NAMES, VALUES, builds, one_at_a_time, pods, regions, start_reading, step, wait_rolled_out
 from chart_tools import choose_tool  # noqa: F401
 from cluster import eventually
 from kubernetes import REPOSITORY, SECONDS
-from releases import OF_LEVEL_12, RELEASES, ROOT
 
 BROKEN = {"repository": REPOSITORY, "tag": "missing", "pullPolicy": "Never"}
-
-
-@contextlib.contextmanager
-def one_at_a_time(site):
-    """Fails if two of three pods are ever not ready at once, or if none restarts."""
-    counts, ends = set(), threading.Event()
-
-    def count():
-        while not ends.wait(0.3):
-            counts.add(sum(any(row["type"] == "Ready" and row["status"] == "True" for row in pod["status"].get("conditions", ()))
-                           for pod in pods(site)))
-    (thread := threading.Thread(target=count)).start()
-    try:
-        yield
-    finally:
-        ends.set()
-        thread.join()
-    assert min(counts) == 2
-
-
-def unpack_chart(site, commit):
-    (folder := site.folder / commit).mkdir(exist_ok=True)
-    site.run("sh", "-c", f"git -c safe.directory='*' -C {ROOT} archive {commit}:packaging/helm/redoubt | tar -xC {folder}")
-    return folder
-
-
-def former_values(site):
-    return {name: VALUES[name] for name in ("antiAffinity", "resources")} | {"image": {"repository": REPOSITORY, "tag": site.cluster.version}}
 
 
 def test_regions_of_one_node_take_turns(site, programs, tool):
@@ -89,21 +56,6 @@ def test_two_sites_take_turns_with_a_witness_and_without_prefer_current(site, to
     assert "node.missing" in site.type(re.search("`(kubectl logs -l redoubt/job=finish.*?)`", PAGE)[1])
 
 
-@pytest.mark.parametrize("tool, commit", [("Helm 3", RELEASES["0.3.0"]), ("Helm 4", OF_LEVEL_12)], indirect=["tool"])
-def test_the_pods_of_a_former_chart_restart_in_turn(site, tool, commit):
-    tool.chart = unpack_chart(site, commit)
-    tool.change(**former_values(site), regions=regions(1, 1, 1))
-    tool.change()  # The hooks of e472c3b1 now own the field of the partition.
-    tool.chart = CHART
-    with one_at_a_time(site):
-        (tool.interrupt if commit == OF_LEVEL_12 else tool.change)(podAnnotations={"build": "a"})
-        site.run("kubectl", "wait", "jobs", "--all", "--for=condition=Complete", f"--timeout={SECONDS}s")
-    assert builds(site) == {"a"}
-    with one_at_a_time(site):
-        tool.change(podAnnotations={"build": "b"})
-    assert builds(site) == {"b"} and "statefulsets" not in json.dumps(site.cluster.get(SPACE, "roles"))
-
-
 def test_a_lost_region_is_replaced(site, programs, tool):
     tool.change(**VALUES, regions=regions(3, 1, 1), protect=True)
     application, before = start_reading(site, programs), tool.mark()
@@ -135,20 +87,3 @@ def test_a_lost_region_is_replaced(site, programs, tool):
     wait_serving(site, 4)
     put(site, "s3")
     application.goes_on("s3")
-
-
-@pytest.mark.parametrize("tool, commit", [("Helm 3", RELEASES["0.3.0"]), ("Helm 4", OF_LEVEL_12)], indirect=["tool"])
-def test_a_release_of_a_former_chart(site, tool, commit):
-    """The values are the whole values.yaml of that chart, and its pods have today's image."""
-    tool.chart = unpack_chart(site, commit)
-    own = f"--values={tool.chart}/values.yaml"
-    tool.change(**former_values(site), regions=regions(3))
-    tool.change(podAnnotations={"build": "a"})
-    tool.chart = CHART
-    if commit == OF_LEVEL_12:
-        assert "with the former values first" in site.run(*tool.words("upgrade", regions=regions(3, 1)), fails=True)
-    for shape in (regions(3), regions(3, 1)):
-        *words, given, space = tool.words("upgrade", regions=shape)
-        site.run(*words, own, given, space, "--wait")
-    wait_serving(site, 4)
-    site.run(tool.program, "upgrade", "redoubt", CHART, f"--namespace={SPACE}", "--reuse-values", "--wait")

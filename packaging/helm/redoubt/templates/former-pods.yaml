@@ -8,8 +8,9 @@ partition, and an ordinary Job removes the partitions in turn. That Job outlives
 {{ include "redoubt.command" (dict "top" . "name" "roll" "args" $words) }}
 {{- end -}}
 
-{{- if include "redoubt.hasFormerPods" . }}
 {{- $fullname := include "redoubt.fullname" . }}
+{{- $roll := printf "%s-roll" $fullname }}
+{{- if include "redoubt.hasFormerPods" . }}
 {{- $sets := list }}
 {{- $held := list }}
 {{- range (include "redoubt.regions" . | fromJson).list }}
@@ -28,15 +29,18 @@ partition, and an ordinary Job removes the partitions in turn. That Job outlives
 {{- include "redoubt.hookJob" (dict "top" . "name" "hold" "events" "pre-upgrade" "account" $name "tries" 2 "steps" (list $step)) }}
 {{- end }}
 
-{{- $name := printf "%s-roll" $fullname }}
-{{- include "redoubt.jobAccount" (dict "top" . "name" $name "rules" $rules) }}
+{{- include "redoubt.jobAccount" (dict "top" . "name" $roll "rules" $rules) }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "redoubt.metadata" (dict "top" . "name" (printf "%s-%d" $name .Release.Revision)) | nindent 2 }}
+  {{- include "redoubt.metadata" (dict "top" . "name" (printf "%s-%d" $roll .Release.Revision)) | nindent 2 }}
 spec:
   backoffLimit: 1000
+  ttlSecondsAfterFinished: 86400
   template:
-    {{- include "redoubt.jobPod" (dict "top" . "name" "roll" "account" $name "restart" "OnFailure" "steps" (list (include "redoubt.rollCommand" .))) | nindent 4 }}
+    {{- include "redoubt.jobPod" (dict "top" . "name" "roll" "account" $roll "restart" "OnFailure" "steps" (list (include "redoubt.rollCommand" .))) | nindent 4 }}
+{{- else if (lookup "rbac.authorization.k8s.io/v1" "Role" .Release.Namespace $roll).rules }}
+{{- /* Helm does not delete the objects of an upgrade that has failed, so this one takes their rights away. */}}
+{{- include "redoubt.jobAccount" (dict "top" . "name" $roll "rules" list) }}
 {{- end }}
