@@ -109,7 +109,7 @@ def a_refused_secret_is_reported_and_retried_and_stops_a_promotion(scene):
     scene.await_calls("ListSecrets", 2)
     assert scene.metric("unreadable_secrets") == 2 and scene.metric("last_seen_timestamp_seconds") <= changed
     assert re.search(rf"{old} +GetSecretValue: AccessDeniedException", scene.run("region", "status"))
-    assert f"2 secrets in AWS Secrets Manager ({scene.region}) cannot be read" in scene.run("status", status=3)
+    assert f"2 secrets in AWS Secrets Manager ({scene.region}) cannot be copied" in scene.run("status", status=3)
 
     for options, status in ((["--force"], 1), (["--dry-run"], 0)):
         said = scene.run("region", "promote", scene.region, *options, status=status)
