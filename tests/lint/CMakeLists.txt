@@ -27,10 +27,10 @@ foreach(linter flake8 mypy shellcheck)
 endforeach()
 suite_test(lint/console COMMAND ${LINTERS} console RELEASE full BACKGROUND PROGRAMS redoubt)
 
-# The C linters need the generated headers, which are built with the program.
+# The C linters need the generated headers, which are built with the program and with the fuzzers' inputs.
 foreach(linter clang clang_tidy)
   string(REPLACE "_" "-" package ${linter}-14)
-  set(shared COMPILES PROGRAMS redoubt PACKAGES ${package})
+  set(shared COMPILES PROGRAMS redoubt fuzz_inputs PACKAGES ${package})
   suite_test(lint/${linter}.recent COMMAND ${LINTERS} ${linter} --recent RELEASE full ${shared})
   suite_test(lint/${linter} COMMAND ${LINTERS} ${linter} RELEASE full ${shared})
   suite_test(lint/${linter}.all COMMAND ${LINTERS} ${linter} --unchanged RELEASE all ${shared})
