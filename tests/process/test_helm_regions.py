@@ -1,6 +1,8 @@
 """The chart with regions of one node, and with a lost region."""
 import json
+import os
 import re
+import signal
 import time
 
 from chart_site import EAST, PAGE, SECTIONS, SPACE, WEST, put, wait_serving
@@ -87,3 +89,17 @@ def test_a_lost_region_is_replaced(site, programs, tool):
     wait_serving(site, 4)
     put(site, "s3")
     application.goes_on("s3")
+
+
+def test_a_deleted_pod_whose_server_hangs_is_replaced_after_a_kill(site, tool):
+    """The kubelet keeps the long grace period even if a later deletion shortens or forces it."""
+    tool.change(**VALUES, regions=regions(1, 1))
+    former = site.pod(f"{EAST}-0").id
+    server, = site.run("pgrep", "-f", f"^/usr/bin/redoubt server --config=/etc/redoubt/{EAST}-0.conf").split()
+    os.kill(int(server), signal.SIGSTOP)
+    site.type(f"kubectl delete pod {EAST}-0 --wait=false")
+    time.sleep(15)  # the kubelet is now waiting for the server
+    assert site.pod(f"{EAST}-0").id == former
+    os.kill(int(server), signal.SIGKILL)
+    eventually(lambda: site.enter(f"kubectl get pod {EAST}-0 -o jsonpath={{.metadata.uid}}; echo")[0] != former, SECONDS, 1, "a new pod")
+    wait_serving(site, 2)
