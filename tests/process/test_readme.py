@@ -64,10 +64,9 @@ def test_readme(tmp_path, aws):
 @pytest.mark.tier_full
 def test_regions_and_users(tmp_path):
     """The page goes on from the README's example, in the same deployment and the same shell."""
-    typed = steps(ONE_NODE)
-    assert len(typed) > 10
+    typed = steps(README) + steps(ONE_NODE)
+    assert len(typed) > 20
     with clone(tmp_path) as shell:
-        follow(shell, steps(README))
         follow(shell, typed)
 
 

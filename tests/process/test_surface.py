@@ -14,7 +14,7 @@ INTENDED = [
     ("options of region (remove|list|pause|resume).*", "--(address=|ca-sha256=)", "0.2.0 parsed these, but refused them except for `add`."),
     ("options of region (add|list|pause|resume).*", "--force", "0.2.0 parsed this, but refused it except for `remove`."),
     ("options of region (add|remove|pause|resume).*", "--json", "0.2.0 parsed this, but refused it except for `list`."),
-    ("redoubt version --json", r"\.(commit|modified):.*", "A program that is built from an archive knows no commit."),
+    ("redoubt version --json", ".*:null", "The recorded program was built from an archive, so it knows no commit."),
     ("members of ListRegions", r"reply\.regions\[\]\.state", "The manual listed this member, but no server ever sent it."),
 ]
 
