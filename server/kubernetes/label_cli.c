@@ -7,15 +7,21 @@
  *
  * An upgrade deletes one pod of every region at once, which only a region of one node notices. The
  * sidecar of such a pod therefore stays until the other regions serve, and the server's preStop
- * command, `redoubt node await-turn`, waits for the sidecar's end. */
+ * command, `redoubt node await-turn`, waits for the sidecar's end. The pod's grace period must
+ * outlast that wait, so the same command also sets the time limit for the server's shutdown. */
 #include "base/pause.h"
 #include "base/print.h"
+#include "base/text_file.h"
 #include "server/cli/cancelling.h"
 #include "server/command/command.h"
 #include "server/kubernetes/pods.h"
 #include "server/node/kubernetes_api.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -171,6 +177,57 @@ static enum errc run_label(struct cli *cli, struct err *err) {
     return OK;
 }
 
+/* --- the server's end --- */
+
+/* Returns the process of `redoubt server --config=CONFIG`, or 0. A hanging server may have no
+ * socket and no lock, so only its command line identifies it. */
+static pid_t find_server(const char *config) {
+    char words[PATH_MAX + 32], path[NAME_MAX + 16];
+    const size_t len =
+        (size_t)snprintf(words, sizeof(words), "%cserver%c--config=%s", 0, 0, config) + 1;
+    DIR *processes = len <= sizeof(words) ? opendir("/proc") : NULL;
+    const struct dirent *entry;
+    pid_t found = 0;
+
+    while (processes != NULL && found == 0 && (entry = readdir(processes)) != NULL) {
+        AUTO(secret_fini) struct secret line = {NULL, 0};
+        struct err ignored;
+
+        (void)snprintf(path, sizeof(path), "/proc/%s/cmdline", entry->d_name);
+        if (text_file_read_bytes(path, 2 * sizeof(words), &line, &ignored) == OK &&
+            line.len >= len && memcmp(line.data + line.len - len, words, len) == 0) {
+            found = (pid_t)strtol(entry->d_name, NULL, 10);
+        }
+    }
+    if (processes != NULL) {
+        (void)closedir(processes);
+    }
+    return found;
+}
+
+/* Leaves a child that kills the server after `seconds`. The child ends with the container if the
+ * server stops in time. The pod must share its processes, or the server would be PID 1, which no
+ * process of its container can kill. */
+static enum errc kill_server_later(unsigned seconds, struct err *err) {
+    const char *config = default_config();
+    const pid_t server = config != NULL ? find_server(config) : 0;
+
+    if (server <= 0) {
+        return err_set(err, ERR_INVALID_REQUEST, "no server runs with $REDOUBT_CONFIG");
+    }
+    const pid_t child = fork();
+
+    if (child == 0) {
+        /* The kubelet takes the command for unfinished while its output is open. */
+        (void)close(STDOUT_FILENO);
+        (void)close(STDERR_FILENO);
+        (void)sleep(seconds);
+        (void)kill(server, SIGKILL);
+        _exit(EXIT_SUCCESS);
+    }
+    return child > 0 ? OK : err_set(err, ERR_IO, "cannot start a process: %s", strerror(errno));
+}
+
 /* Kubernetes also runs this command before it restarts a server that is stuck. The sidecar then
  * stays, but a server that is not ready has no reason to wait. */
 static enum errc run_await_turn(struct cli *cli, struct err *err) {
@@ -184,7 +241,9 @@ static enum errc run_await_turn(struct cli *cli, struct err *err) {
         (void)close(name);
     }
     pause_for((unsigned)arg_number(cli, "seconds") * 1000, NULL);
-    return OK;
+    return arg_given(cli, "kill-after")
+               ? kill_server_later((unsigned)arg_number(cli, "kill-after"), err)
+               : OK;
 }
 
 const struct command label_commands[] = {
@@ -198,6 +257,8 @@ const struct command label_commands[] = {
     {.words = "node await-turn",
      .args = ARGS(OPT(ARG_TEXT, "url", "URL", "The node's /readyz", IS_REQUIRED),
                   OPT(ARG_NUMBER, "seconds", "N", "Wait this long after the sidecar's end",
-                      IS_REQUIRED, .max = 3600)),
+                      IS_REQUIRED, .max = 3600),
+                  OPT(ARG_NUMBER, "kill-after", "SECONDS",
+                      "Then kill the server unless it stops in this time", .max = 3600)),
      .run = run_await_turn},
     {0}};

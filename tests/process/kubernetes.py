@@ -45,13 +45,13 @@ class Kubernetes:
 
     def __enter__(self):
         self.make_pause_image()
-        self.make_our_image()
+        self.version = self.make_our_image(BINARY, "redoubt")
         leave_the_network()
         namespaces = ["unshare", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child", "--mount-proc", "--propagation", "private"]
         self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", *namespaces, HERE / "kubernetes-up", self.folder, self.conda, self.debs],
                                         env={"PATH": os.environ["PATH"]}, stdout=subprocess.PIPE, text=True)
         assert (said := self.process.stdout.readline()) == "ready\n", said
-        self.inside("ctr", "-n", "k8s.io", "images", "tag", f"docker.io/library/redoubt:{self.version}", f"{REPOSITORY}:{self.version}")
+        self.publish(self.version)
         self.make_volumes()
         threading.Thread(target=self.announce_balancers, daemon=True).start()
         return self
@@ -73,17 +73,26 @@ class Kubernetes:
         (self.folder / "manifest.json").write_text('[{"Config": "config.json", "RepoTags": ["localhost/pause:1"], "Layers": ["layer.tar"]}]')
         self.run("tar", "-cf", "pause.tar", "manifest.json", "config.json", "layer.tar")
 
-    def make_our_image(self):
-        """The package has only the tested program, which is much quicker than packaging/build."""
-        self.version, package = self.run(BINARY, "version").split()[1], self.folder / "package"
+    def make_our_image(self, program, name):
+        """Writes NAME.tar, and returns its version. The package has only the program, which is much quicker than packaging/build."""
+        version, package = self.run(program, "version").split()[1], self.folder / f"{name}-package"
         for part in ("DEBIAN", "usr/bin", "usr/share/doc/redoubt"):
             (package / part).mkdir(parents=True)
-        self.run("strip", "-o", package / "usr/bin/redoubt", BINARY)
+        self.run("strip", "-o", package / "usr/bin/redoubt", program)
         shutil.copy(PACKAGING / "debian/copyright", package / "usr/share/doc/redoubt")
-        (package / "DEBIAN/control").write_text(f"Package: redoubt\nVersion: {self.version}\nMaintainer: test\nDescription: test\n"
+        (package / "DEBIAN/control").write_text(f"Package: redoubt\nVersion: {version}\nMaintainer: test\nDescription: test\n"
                                                 f"Architecture: {self.run('dpkg', '--print-architecture')}")
-        self.run("dpkg-deb", "-Znone", "--nocheck", "--build", package, "redoubt.deb")
-        self.run(sys.executable, "-B", PACKAGING / "image", "redoubt.deb", "redoubt.tar")
+        self.run("dpkg-deb", "-Znone", "--nocheck", "--build", package, f"{name}.deb")
+        self.run(sys.executable, "-B", PACKAGING / "image", f"{name}.deb", f"{name}.tar")
+        return version
+
+    def add_former_image(self, program):
+        version = self.make_our_image(program, "former")
+        self.inside("ctr", "-n", "k8s.io", "images", "import", self.folder / "former.tar")
+        self.publish(version)
+
+    def publish(self, version):
+        self.inside("ctr", "-n", "k8s.io", "images", "tag", f"docker.io/library/redoubt:{version}", f"{REPOSITORY}:{version}")
 
     def make_volumes(self):
         """No volume is used twice."""

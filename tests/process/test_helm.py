@@ -156,10 +156,11 @@ def test_without_prefer_current_only_turns_need_rights_to_pods(site, nodes, valu
     assert any("pods" in rule["resources"] for rule in objects["Role", EAST]["rules"]) == has_sidecar
 
 
-def test_several_regions_refuse_a_former_image(site):
-    two = [{"name": "us-east-1", "nodes": 3}, {"name": "eu-west-1", "nodes": 1}]
-    assert "raise image.tag" in site.render({"regions": two, "image": {"tag": "0.3.0"}}, fails=True)
-    site.render({"image": {"tag": "0.3.0"}})
+def test_a_former_image_refuses_only_newer_values(site):
+    values = {"regions": [{"name": "us-east-1", "nodes": 3}, {"name": "eu-west-1", "nodes": 1}], "image": {"tag": "0.3.0"}}
+    site.submit(site.render(values))
+    for newer in ({"protect": True}, {"persistence": {"initialSize": "1Gi"}}):
+        assert "raise image.tag" in site.render(values | newer, fails=True)
 
 
 def test_no_role_reaches_secrets_or_workloads(site):

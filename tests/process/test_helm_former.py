@@ -8,7 +8,7 @@ from chart_site import find_programs, start_site  # noqa: F401
 from chart_tools import VALUES, builds, one_at_a_time, regions
 from chart_tools import choose_tool  # noqa: F401
 from kubernetes import REPOSITORY, SECONDS
-from releases import OF_LEVEL_12, RELEASES, ROOT
+from releases import OF_LEVEL_12, RELEASES, ROOT, release_binary
 
 
 def unpack_chart(site, commit):
@@ -52,3 +52,17 @@ def test_a_release_of_a_former_chart(site, tool, commit):
         site.run(*words, own, given, space, "--wait")
     wait_serving(site, 4)
     site.run(tool.program, "upgrade", "redoubt", CHART, f"--namespace={SPACE}", "--reuse-values", "--wait")
+
+
+def test_values_with_the_image_of_0_3_0(site, tool):
+    """That image lacks the sidecar's commands, so today's chart runs it as the former chart did."""
+    site.cluster.add_former_image(release_binary("0.3.0"))
+    tool.chart = unpack_chart(site, RELEASES["0.3.0"])
+    tool.change(**former_values(site) | {"image": {"repository": REPOSITORY, "tag": "0.3.0"}}, regions=regions(1, 1, 1))
+    tool.chart = CHART
+    tool.change()
+    wait_serving(site, 3)
+    with one_at_a_time(site):
+        tool.change(**former_values(site), podAnnotations={"build": "a"})
+    assert builds(site) == {"a"}
+    wait_serving(site, 3)

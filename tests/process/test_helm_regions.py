@@ -91,15 +91,14 @@ def test_a_lost_region_is_replaced(site, programs, tool):
     application.goes_on("s3")
 
 
-def test_a_deleted_pod_whose_server_hangs_is_replaced_after_a_kill(site, tool):
-    """The kubelet keeps the long grace period even if a later deletion shortens or forces it."""
+def test_a_deleted_pod_whose_server_hangs_is_replaced(site, tool):
+    """The kubelet would wait for the whole grace period, even after a forced deletion."""
     tool.change(**VALUES, regions=regions(1, 1))
     former = site.pod(f"{EAST}-0").id
     server, = site.run("pgrep", "-f", f"^/usr/bin/redoubt server --config=/etc/redoubt/{EAST}-0.conf").split()
     os.kill(int(server), signal.SIGSTOP)
     site.type(f"kubectl delete pod {EAST}-0 --wait=false")
-    time.sleep(15)  # the kubelet is now waiting for the server
+    time.sleep(15)  # the server still has time to stop by itself
     assert site.pod(f"{EAST}-0").id == former
-    os.kill(int(server), signal.SIGKILL)
     eventually(lambda: site.enter(f"kubectl get pod {EAST}-0 -o jsonpath={{.metadata.uid}}; echo")[0] != former, SECONDS, 1, "a new pod")
     wait_serving(site, 2)

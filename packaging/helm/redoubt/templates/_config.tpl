@@ -41,11 +41,12 @@
       "api" $api
       "identity" (dict "home" $home)
       "keys" (dict "root_key" "/run/redoubt/root.key")
-      "peer" (dict "renew" false "listen" (printf "%s:7500" $any) "address" (printf "%s:7500" $host)
+      "peer" (dict "listen" (printf "%s:7500" $any) "address" (printf "%s:7500" $host)
                    "ca" (printf "%s/ca.crt" $own) "cert" (printf "%s/tls.crt" $own) "key" (printf "%s/tls.key" $own))
       "raft" (dict "listen" (printf "%s:7600" $any) "address" (printf "%s:7600" $host) "join_by_certificate" true)
       "metrics" (dict "listen" (printf "%s:7700" $any) "allow_plain" true)
       "peers" $peers -}}
+{{- if not (include "redoubt.hasFormerImage" .top) }}{{ $_ := set $sections.peer "renew" false }}{{ end -}}
 {{- if $region.witness -}}
 {{- $_ := set $sections.node "witness" true -}}
 {{- $sections = omit $sections "api" "identity" -}}

@@ -36,20 +36,29 @@
 {{- mergeOverwrite $defaults (.Values.endpoint | default dict | deepCopy) | toJson -}}
 {{- end -}}
 
-{{/* Not empty if the Service over all regions prefers current pods. With one site, clients have no choice. */}}
+{{/* Not empty if image.tag keeps a release before 0.4.0. Such an image lacks the commands of the sidecar and of the Jobs. */}}
+{{- define "redoubt.hasFormerImage" -}}
+{{- if and (regexMatch "^v?0\\.[0-3]\\.[0-9]" (toString .Values.image.tag)) (not .Values.image.digest) }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if the release has several sites, and an image that can coordinate them. */}}
+{{- define "redoubt.coordinatesSites" -}}
+{{- if and (gt (len (include "redoubt.sites" . | fromJson).list) 1) (not (include "redoubt.hasFormerImage" .)) }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if the Service over all regions prefers current pods. */}}
 {{- define "redoubt.prefersCurrent" -}}
-{{- if and (include "redoubt.endpointValues" . | fromJson).preferCurrent (gt (len (include "redoubt.sites" . | fromJson).list) 1) }}true{{ end -}}
+{{- if and (include "redoubt.endpointValues" . | fromJson).preferCurrent (include "redoubt.coordinatesSites" .) }}true{{ end -}}
 {{- end -}}
 
 {{/* Not empty if some site has only one node, and must wait for the other regions before it restarts. */}}
 {{- define "redoubt.takesTurns" -}}
-{{- $sites := (include "redoubt.sites" . | fromJson).list -}}
-{{- if and (dig "takeTurns" true .Values.AsMap) (gt (len $sites) 1) -}}
-{{- range $sites }}{{ if eq (int .nodes) 1 }}true{{ end }}{{ end -}}
+{{- if and (dig "takeTurns" true .Values.AsMap) (include "redoubt.coordinatesSites" .) -}}
+{{- range (include "redoubt.sites" . | fromJson).list }}{{ if eq (int .nodes) 1 }}true{{ end }}{{ end -}}
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if the pods of a region have the sidecar `label`, which serves both purposes above. */}}
+{{/* Not empty if the pods of a region have the sidecar `label`. It marks the current pods for the Service, and makes a deleted pod wait for its turn. */}}
 {{- define "redoubt.hasSidecar" -}}
 {{- if not .region.witness }}{{ include "redoubt.prefersCurrent" .top }}{{ include "redoubt.takesTurns" .top }}{{ end -}}
 {{- end -}}

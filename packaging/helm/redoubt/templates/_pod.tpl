@@ -64,6 +64,10 @@ spec:
   enableServiceLinks: false
   {{- /* A pod waits for its turn as long as another region is down. Kubernetes needs a number, so it gets ten years. */}}
   terminationGracePeriodSeconds: {{ $waits | ternary 315360000 $stopSeconds }}
+  {{- if $waits }}
+  {{- /* The kubelet then kills nothing, so no container may be PID 1. PID 1 ignores a kill by the preStop command, and a SIGTERM while it starts. */}}
+  shareProcessNamespace: true
+  {{- end }}
   securityContext:
     {{- toYaml $top.Values.podSecurityContext | nindent 4 }}
   {{- with $top.Values.imagePullSecrets }}
@@ -135,7 +139,7 @@ spec:
       {{- end }}
       {{- if $hasLabels }}
       lifecycle:
-        preStop: {exec: {command: [redoubt, node, await-turn, "--url={{ $local }}", --seconds={{ $top.Values.preStopSeconds }}]}}
+        preStop: {exec: {command: [redoubt, node, await-turn, "--url={{ $local }}", --seconds={{ $top.Values.preStopSeconds }}{{ if $waits }}, --kill-after=30{{ end }}]}}
       {{- else if and $top.Values.preStopSeconds (semverCompare ">=1.30.0-0" $top.Capabilities.KubeVersion.Version) }}
       lifecycle:
         preStop: {sleep: {seconds: {{ $top.Values.preStopSeconds }}}}

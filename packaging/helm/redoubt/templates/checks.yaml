@@ -21,6 +21,10 @@
   {{- if and .generation (not $.Values.peers) (lt (len (include "redoubt.sites" $ | fromJson).list) 2) (not .witness) }}
     {{- fail (printf "Region %s has a generation, but no other site from which it could get its data." .name) }}
   {{- end }}
+  {{- $hasJobs := or $.Values.protect (include "redoubt.declarations" $ | fromJson) (include "redoubt.grownSize" (dict "top" $ "region" .)) }}
+  {{- if and (include "redoubt.hasFormerImage" $) (or $hasJobs .witness .generation (include "redoubt.issuer" $)) }}
+    {{- fail (printf "protect, apply, serviceAccounts, witness, generation and larger volumes need release 0.4.0, but image.tag is %s. Remove or raise image.tag." $.Values.image.tag) }}
+  {{- end }}
   {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace .set }}
     {{- if and (gt (int .spec.replicas) (int $region.nodes)) (not $region.shrink) }}
       {{- fail (printf "Region %s has %d nodes, and would lose its majority or its margin with %d. Run `redoubt node remove` for each pod that goes, then set shrink: true for the region." $region.name (int .spec.replicas) (int $region.nodes)) }}
@@ -53,10 +57,6 @@
 {{- end }}
 
 {{- with .Values }}
-  {{- $tag := toString (.image.tag | default "") }}
-  {{- if and (regexMatch "^0\\.[0-3]\\.[0-9]+$" $tag) (not .image.digest) (gt (len (include "redoubt.sites" $ | fromJson).list) 1) }}
-    {{- fail (printf "With several regions, this chart needs the image of release 0.4.0 or later, but image.tag is %s. Remove or raise image.tag." $tag) }}
-  {{- end }}
   {{- if and .identityHome (not (has .identityHome $names)) (not (hasKey .peers .identityHome)) }}
     {{- fail (printf "identityHome is %s, which is in neither regions nor peers." .identityHome) }}
   {{- end }}
