@@ -6,7 +6,9 @@
 #include "base/bytes.h"
 #include "base/print.h"
 #include "crypto/digest.h"
+#include "model/json_guard.h"
 #include "model/secret_id.h"
+#include "net/curl_library.h"
 #include "server/cli/default_account.h"
 #include "server/cli/identity_client.h"
 
@@ -67,10 +69,14 @@ static json_t *policy_of(const char *account, const char *secret, bool writes) {
     return json_pack("{ss s[o o* o]}", "Version", "2012-10-17", "Statement", use, update, keys);
 }
 
-/* Puts the grant's policy, or deletes it if `document` is NULL. The policy's name depends only on
- * the secrets, so a grant replaces the earlier one and `access revoke` can find it. */
-static enum errc change_policy(struct cli *cli, const char *account, const char *holder,
-                               const char *name, const char *document, struct err *err) {
+struct grant {
+    const char *account, *holder, *name; /* as for grant_give */
+};
+
+/* Calls IAM to "Get", "Put" or "Delete" the grant's policy. The policy's name depends only on the
+ * secrets, so a grant replaces the earlier one and `access revoke` can find it. */
+static enum errc call_iam(struct cli *cli, struct grant grant, const char *verb,
+                          const char *document, json_t **ret, struct err *err) {
     const char *secret = arg_text(cli, "secret");
     char operation[32], member[16], policy[POLICY_NAME_MAX], hex[2 * NAME_DIGEST + 1];
     uint8_t digest[DIGEST_SIZE];
@@ -81,24 +87,66 @@ static enum errc change_policy(struct cli *cli, const char *account, const char 
     for (char *at = strpbrk(policy, "/*"); at != NULL; at = strpbrk(at, "/*")) {
         *at = '.';
     }
-    (void)snprintf(operation, sizeof(operation), "%s%sPolicy", document != NULL ? "Put" : "Delete",
-                   holder);
-    (void)snprintf(member, sizeof(member), "%sName", holder);
+    (void)snprintf(operation, sizeof(operation), "%s%sPolicy", verb, grant.holder);
+    (void)snprintf(member, sizeof(member), "%sName", grant.holder);
     AUTO(json_text_release)
-    json_t *request = MEMBERS(member, name, "PolicyName", policy, "PolicyDocument", document);
+    json_t *request = MEMBERS(member, grant.name, "PolicyName", policy, "PolicyDocument", document);
     const enum errc code =
-        identities_send(cli, "ChangeIdentities", operation, account, request, NULL, err);
+        identities_send(cli, "ChangeIdentities", operation, grant.account, request, ret, err);
 
-    if (code == OK) {
+    if (code == OK && ret == NULL) {
         out_text(cli, "policy", policy);
     }
     return code;
 }
 
+/* Puts the grant's policy, or deletes it if `document` is NULL. *ret_former is the policy that was
+ * there before, or NULL. The caller owns it, also after an error. */
+static enum errc change_policy(struct cli *cli, struct grant grant, const char *document,
+                               json_t **ret_former, struct err *err) {
+    AUTO(json_text_release) json_t *answer = NULL;
+    const enum errc code = call_iam(cli, grant, "Get", NULL, &answer, err);
+
+    if (code == OK) {
+        char *text = curl_easy_unescape(NULL, member_text(answer, "PolicyDocument"), 0, NULL);
+
+        *ret_former = text != NULL ? json_guard_load(text, strlen(text), 0, NULL) : NULL;
+        curl_free(text);
+        if (*ret_former == NULL) {
+            return err_set(err, ERR_MALFORMED, "the server's response contains no policy");
+        }
+    } else if (code != ERR_RESOURCE_NOT_FOUND) {
+        return code;
+    }
+    return call_iam(cli, grant, document != NULL ? "Put" : "Delete", document, NULL, err);
+}
+
+/* Prints how to get back to the policy `former`, which is NULL if there was no grant. */
+static void print_undo(struct cli *cli, FILE *notes, struct grant grant, const json_t *former) {
+    const char *secret = arg_text(cli, "secret");
+    const bool has_account = arg_given(cli, "account");
+    AUTO(json_text_release) json_t *reader = policy_of(grant.account, secret, false);
+    AUTO(json_text_release) json_t *writer = policy_of(grant.account, secret, true);
+    const bool wrote = json_equal(former, writer) != 0;
+
+    if (former != NULL && !wrote && json_equal(former, reader) == 0) {
+        print(notes, "Somebody had edited the grant's policy. Its former document was:\n");
+        (void)json_dumpf(former, notes, JSON_COMPACT | JSON_ENSURE_ASCII);
+        print(notes, "\n");
+        return;
+    }
+    print(notes, "To undo it: redoubt access %s --secret '%s' --%c%s %s%s%s%s\n",
+          former != NULL ? "grant" : "revoke", secret, tolower((unsigned char)grant.holder[0]),
+          grant.holder + 1, grant.name, wrote ? " --write" : "", has_account ? " --account " : "",
+          has_account ? grant.account : "");
+}
+
 enum errc grant_give(struct cli *cli, const char *account, const char *holder, const char *name,
                      struct err *err) {
     const char *secret = arg_text(cli, "secret");
-    const bool writes = arg_on(cli, "write"), has_account = arg_given(cli, "account");
+    const struct grant grant = {account, holder, name};
+    const bool writes = arg_on(cli, "write");
+    AUTO(json_text_release) json_t *former = NULL;
     AUTO(json_text_release) json_t *policy = policy_of(account, secret, writes);
     FILE *notes = arg_on(cli, "env") ? stderr : cli_notes(cli);
     AUTO(buf_fini) struct buf text;
@@ -111,7 +159,7 @@ enum errc grant_give(struct cli *cli, const char *account, const char *holder, c
     if (!is_written || text.failed) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    const enum errc code = change_policy(cli, account, holder, name, (char *)text.data, &why);
+    const enum errc code = change_policy(cli, grant, (char *)text.data, &former, &why);
 
     if (code != OK) {
         return err_set(err, code, "cannot grant %.600s to %.128s: %.800s%s", secret, name,
@@ -122,15 +170,17 @@ enum errc grant_give(struct cli *cli, const char *account, const char *holder, c
     }
     print(notes,
           "%s %s may now %s %s %s.\n"
-          "The grant covers replicas, and KMS keys whose policy delegates to the account.\n"
-          "To undo it: redoubt access revoke --secret '%s' --%c%s %s%s%s\n",
+          "The grant covers replicas, and KMS keys whose policy delegates to the account.\n",
           holder, name,
           !writes                       ? "list and read"
           : strchr(secret, '*') != NULL ? "list, read, write and create, but not delete,"
                                         : "list, read and write, but not delete,",
-          strchr(secret, '*') != NULL ? "the secrets" : "the secret", secret, secret,
-          tolower((unsigned char)holder[0]), holder + 1, name, has_account ? " --account " : "",
-          has_account ? account : "");
+          strchr(secret, '*') != NULL ? "the secrets" : "the secret", secret);
+    if (json_equal(former, policy) != 0) {
+        print(notes, "That grant existed already, so nothing has changed.\n");
+    } else {
+        print_undo(cli, notes, grant, former);
+    }
     return OK;
 }
 
@@ -154,12 +204,15 @@ static enum errc run_grant(struct cli *cli, struct err *err) {
 static enum errc run_revoke(struct cli *cli, struct err *err) {
     const char *name, *holder = holder_of(cli, &name), *secret = arg_text(cli, "secret");
     char account[LIMIT_ACCOUNT + 1];
+    const struct grant grant = {account, holder, name};
+    AUTO(json_text_release) json_t *former = NULL;
     enum errc code = default_account(cli, account, err);
 
-    code = code == OK ? change_policy(cli, account, holder, name, NULL, err) : code;
+    code = code == OK ? change_policy(cli, grant, NULL, &former, err) : code;
     if (code == OK) {
         print(cli_notes(cli), "Revoked the grant of %s from %s. Other policies still apply.\n",
               secret, name);
+        print_undo(cli, cli_notes(cli), grant, former);
     }
     return code == ERR_RESOURCE_NOT_FOUND
                ? err_set(err, code,

@@ -1,4 +1,4 @@
-/* The grant of `redoubt access grant`, which `redoubt user create --secret` gives too. */
+/* Gives access to secrets for `redoubt access grant` and `redoubt user create --secret`. */
 #ifndef SERVER_CLI_GRANT_CLI_H
 #define SERVER_CLI_GRANT_CLI_H
 

@@ -75,6 +75,26 @@ def test_a_writer_changes_values_and_nothing_else(cluster, admin):
     cluster.client(EAST).delete_secret(SecretId="team/new", ForceDeleteWithoutRecovery=True)
 
 
+def test_the_printed_command_brings_the_earlier_grant_back(cluster, admin):
+    def undo(printed):
+        admin(*shlex.split(printed.partition("To undo it: redoubt ")[2]))
+    admin("user", "create", "eve", "--secret", "team/*")
+    api, root = cluster.client(EAST, **new_key(admin, "--user", "eve")), cluster.client(EAST, service="iam")
+    words = ("--secret", "team/*", "--user", "eve")
+    assert "nothing has changed" in (printed := admin("access", "grant", *words)) and "undo" not in printed
+    undo(admin("access", "grant", *words, "--write"))
+    denied(api.put_secret_value, SecretId="team/db", SecretString="two")
+    api.get_secret_value(SecretId="team/db")
+    admin("access", "grant", *words, "--write")
+    for verb in ("grant", "revoke"):
+        undo(admin("access", verb, *words))
+        api.put_secret_value(SecretId="team/db", SecretString="one")
+    name, = root.list_user_policies(UserName="eve")["PolicyNames"]
+    edited = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "arn:aws:*:*:*:secret:a+b%41"}]}
+    root.put_user_policy(UserName="eve", PolicyName=name, PolicyDocument=json.dumps(edited))
+    assert json.loads(admin("access", "grant", *words).splitlines()[-1]) == edited
+
+
 def test_a_group_gets_one_secret_and_a_key_keeps_its_own_policy(cluster, admin):
     for words in ("user create cy", "group create staff", "group add staff --user cy"):
         admin(*words.split())
