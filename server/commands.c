@@ -23,7 +23,8 @@ static const struct command *const tables[] = {
 #define REGIONS    "Replicate and fail over"
 #define IDENTITIES "Control access"
 
-/* The overview must fit into 55 lines. Families without a section share its line "More". */
+/* `redoubt --help` lists the families in this order, and must fit into 55 lines. It names the
+ * families that have no section together, in its line "More". */
 static const struct command_family families[] = {
     {"protect", SAFETY, NULL},
     {"backup", SAFETY, "Create, verify and restore backups"},

@@ -305,7 +305,7 @@ static void print_ties(const char *region, const struct ties *ties) {
     print(stderr, "To remove the region anyway, add --force.\n");
 }
 
-/* A caller who may remove regions, but not list them, gets false. */
+/* Returns true if the peer is a region of AWS. Returns false if the caller may not list regions. */
 static bool is_aws_peer(struct cli *cli, const char *region) {
     AUTO(json_text_release) json_t *regions = NULL;
     struct err ignored;
@@ -318,7 +318,7 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
     const char *region = arg_text(cli, "region");
     struct ties ties, ignored;
     char many[COUNT_TEXT];
-    const bool is_aws = is_aws_peer(cli, region);
+    const bool may_be_stolen = !arg_on(cli, "json") && !is_aws_peer(cli, region);
     enum errc code = count_ties(cli, "ReadRegionTies", &ties, err);
 
     if (code == OK && ties.links + ties.replicas + ties.notices > 0 && !arg_on(cli, "force")) {
@@ -334,7 +334,7 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
     out_member(cli, "failed_replications", json_integer((json_int_t)ties.links));
     out_member(cli, "read_only_replicas", json_integer((json_int_t)ties.replicas));
     cli_sentence(cli, "{region} is no longer a peer of {here}.", NULL);
-    if (!arg_on(cli, "json") && !is_aws) {
+    if (may_be_stolen) {
         print(stderr, "If its machines are in other hands: redoubt rekey stolen %s\n", region);
     }
     if (ties.links > 0) {

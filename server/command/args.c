@@ -433,17 +433,21 @@ static enum errc find_default_server(struct cli *cli, const struct arg *arg,
                      cli, arg->kind == ARG_SERVER ? "--config or --endpoint" : "--config", err);
 }
 
-/* Handles an --endpoint that is an alternative to --config and to files. If none of them was given,
- * the endpoint of AWS's settings applies, unless the caller can read a node's configuration. */
+/* Some commands read files, a node or an endpoint, and declare these three as one group. Returns
+ * true if `arg` is such an --endpoint, and the user has chosen none of them and cannot read a
+ * node's configuration. The endpoint from the user's AWS settings then applies. */
 static bool needs_default_endpoint(const struct cli *cli, const struct arg *arg) {
-    const char *config = default_config();
-    bool needs =
-        arg->kind == ARG_ENDPOINT && arg != cli->command->args && arg[-1].kind == ARG_CONFIG;
-
-    for (const struct arg *other = cli->command->args; needs && other < arg; other++) {
-        needs = other->group != arg->group || !cli->values[other - cli->command->args].is_given;
+    if (arg->kind != ARG_ENDPOINT || arg == cli->command->args || arg[-1].kind != ARG_CONFIG) {
+        return false;
     }
-    return needs && (config == NULL || access(config, R_OK) != 0);
+    for (const struct arg *other = cli->command->args; other < arg; other++) {
+        if (other->group == arg->group && cli->values[other - cli->command->args].is_given) {
+            return false;
+        }
+    }
+    const char *config = default_config();
+
+    return config == NULL || access(config, R_OK) != 0;
 }
 
 static enum errc complete(struct cli *cli, const struct arg *arg, struct err *err) {

@@ -168,7 +168,15 @@ def test_names_that_a_failover_group_owns_are_reported(places):
         region_command(home, "add", "eu-central-2", "--address", service.address(name="owned/*", account="444455556666"))
         eventually(lambda: "cloud_unreadable" not in groups.run(home, HERE, "status", "--json").stdout, what="the cure")
         eventually(lambda: "1 secret is a replica" in groups.run(home, HERE, "region", "remove", "eu-central-2").stderr, what="the replica")
-        region_command(home, "add", "eu-central-3", "--address", service.address(name="nothing"))
+
+        # The reason names a second cure.
+        places[0].there.create_secret(Name="imported/db", SecretString="theirs")
+        region_command(home, "add", "eu-central-3", "--address", service.address(name="imported/*", account=ACCOUNT))
+        eventually(lambda: "or import the secret" in region_command(home, "status"), what="the reason")
+        subprocess.run([BINARY, "import", "aws", "imported/*", "--from", places[0].proxy.endpoint, "--config", home.config(HERE)],
+                       env=service.environment(), check=True, timeout=60)
+        assert home.client(HERE).get_secret_value(SecretId="imported/db")["SecretString"] == "theirs"
+        eventually(lambda: "cloud_unreadable" not in groups.run(home, HERE, "status", "--json").stdout, what="the cure")
         assert "rekey" not in region_command(home, "remove", "eu-central-3")
 
 

@@ -369,6 +369,10 @@ def test_the_only_node_is_stolen_and_restored(machines):
     assert [row["kind"] for row in status(only)["problems"]] == kinds
 
     # The files that the owner keeps from now on restore the region, also to a time before the new keys.
+    kept = (only.folder / "api.crt").read_bytes()
+    (only.folder / "api.crt").write_bytes(unreadable := kept * 10000)
+    assert "api.crt" in only.run("rekey", "files", status=1).stderr and (only.folder / "api.crt").read_bytes() == unreadable
+    (only.folder / "api.crt").write_bytes(kept)
     only.run("rekey", "files")
     assert "Nothing was changed" in only.run("rekey", "files").stdout
     for options in ((), ("--at", before)):

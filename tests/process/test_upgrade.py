@@ -159,6 +159,13 @@ def test_a_home_that_is_killed_during_an_upgrade(upgraded):
         else:
             assert users(EAST) == acknowledged
 
+            # The checklist's command replaces a home that stays lost.
+            eventually(lambda: users(WEST) == acknowledged, what="the copy")
+            cluster.kill(EAST)
+            groups.command(cluster, WEST, "region", "move-home", WEST, "--force")
+            cluster.client(EUROPE, service="iam", retries=10).create_user(UserName="later")
+            assert users(WEST) == acknowledged | {"later"}
+
 
 def test_nodes_change_back_and_forth_until_the_level_is_raised():
     choice = random.Random(SEED)

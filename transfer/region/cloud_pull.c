@@ -7,7 +7,7 @@
 #include "replication/wire.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
-#include "storage/groups/groups.h"
+#include "storage/groups/group_role.h"
 #include "storage/origin.h"
 #include "transfer/aws/service_secret.h"
 #include "transfer/moved_item.h"
@@ -286,10 +286,10 @@ static bool is_name_kept(Redoubt__Verdict verdict) {
 
 static bool is_name_of_group(const struct cloud_context *context, const char *account,
                              const char *name) {
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(group_lookup_fini) struct group_lookup lookup = {.groups = NULL};
     struct view *view = view_new(context->engine);
-    const bool is_owned = view != NULL && view_groups(view, &groups) == OK &&
-                          groups_find_secret(groups, account, name) != NULL;
+    const bool is_owned =
+        view != NULL && view_group_of(view, account, name, &lookup) == OK && lookup.group != NULL;
 
     view_free(view);
     return is_owned;
