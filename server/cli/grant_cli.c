@@ -70,7 +70,7 @@ static json_t *policy_of(const char *account, const char *secret, bool writes) {
 }
 
 struct grant {
-    const char *account, *holder, *name; /* as for grant_give */
+    const char *account, *holder, *name; /* grant_give explains `holder` */
 };
 
 /* Calls IAM to "Get", "Put" or "Delete" the grant's policy. The policy's name depends only on the

@@ -55,7 +55,7 @@ def test_a_release_of_a_former_chart(site, tool, commit):
 
 
 def test_values_with_the_image_of_0_3_0(site, tool):
-    """That image lacks the sidecar's commands, so today's chart runs it as the former chart did."""
+    """The image of 0.3.0 lacks the sidecar's commands, so today's chart runs it as the former chart did."""
     site.cluster.add_former_image(release_binary("0.3.0"))
     tool.chart = unpack_chart(site, RELEASES["0.3.0"])
     tool.change(**former_values(site) | {"image": {"repository": REPOSITORY, "tag": "0.3.0"}}, regions=regions(1, 1, 1))
