@@ -65,6 +65,12 @@ enum errc task_depend_on(struct task *task, const struct view *view, const char 
     return code;
 }
 
+enum errc task_depend_on_group(struct task *task, const Redoubt__Group *group) {
+    return task->site == RUNS_AT_HOME ? request_depend_on_home(task->request)
+           : group != NULL            ? request_depend_on(task->request, group, NULL)
+                                      : OK;
+}
+
 /* --- Waits --- */
 
 static struct waiter *wait_for(struct task *task, task_fn *back, task_fn *then) {

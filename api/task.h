@@ -99,6 +99,9 @@ MUSTCHECK enum errc task_require_unsealed_sender(struct task *task);
  * task refuses or changes nothing. In a failover group, a majority then confirms that state. */
 MUSTCHECK enum errc task_depend_on(struct task *task, const struct view *view, const char *account,
                                    const char *name);
+/* Notes that the answer of a reading operation must show the acknowledged state of `group`, whose
+ * primary this region is. A task that runs at the home of the identities depends on their group. */
+MUSTCHECK enum errc task_depend_on_group(struct task *task, const Redoubt__Group *group);
 
 /* --- Waits --- */
 

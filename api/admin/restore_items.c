@@ -75,6 +75,8 @@ static bool list_item(void *arg, const Redoubt__RestoreItem *item, const Redoubt
     return false;
 }
 
+/* The command skips every item that a list shows in its backed-up state. A majority must therefore
+ * confirm the list, or it could show an earlier undo that a failover is about to discard. */
 static enum errc list_items(struct task *task) {
     const struct in *in = task->in;
     struct listing listing = {.task = task,
@@ -85,6 +87,8 @@ static enum errc list_items(struct task *task) {
         op_keep(task->arena, listing.page) ? read_source(task, &source) : ERR_NO_MEMORY;
     struct buf text;
 
+    code = code == OK ? task_depend_on_group(task, groups_find_name(source.groups, listing.group))
+                      : code;
     if (code != OK) {
         return code;
     }

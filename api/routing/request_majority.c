@@ -239,7 +239,7 @@ static enum errc explain_change(struct request *request, const struct dependency
 static enum errc explain_read(struct request *request, const char *group, const char *cause,
                               struct err *err) {
     const char *here = request->service->region;
-    const char *other_way = request->op->class == OP_READ
+    const char *other_way = request->op->class == OP_READ && request->task == NULL
                                 ? " To accept a read that may lag, send the header "
                                   "x-redoubt-consistency: local."
                                 : "";

@@ -89,6 +89,24 @@ def test_a_member_that_was_cut_off_takes_the_restored_key(cluster):
     await_reads(cluster.start(EUROPE), NAME, key, "first")
 
 
+@pytest.mark.parametrize("what", ["user/app", f"secret/{NAME}"])
+def test_an_undo_that_only_a_former_primary_has_is_not_reported_as_done(cluster, what):
+    iam, _, secrets = clients(cluster)
+    key = new_user(iam, "app")
+    at = moment(cluster)
+    delete_user(iam, "app") if what == "user/app" else secrets.put_secret_value(SecretId=NAME, SecretString="second")
+    backups.wait_safe(cluster.wait_idle(), EAST)
+    for other in (WEST, EUROPE):
+        set_links(cluster, EAST, other, True)
+    for _ in range(2):  # the second run must not take the first one's changes for acknowledged
+        refused = groups.run(cluster, EAST, "backup", "undo", what, "--at", at, "--yes")
+        assert refused.returncode == 1 and "majority" in refused.stderr and "x-redoubt-consistency" not in refused.stderr, refused
+    for other in (WEST, EUROPE):
+        set_links(cluster, EAST, other, False)
+    assert undo(cluster.wait_idle(), EAST, at, what)["plan"][what] in ("recreated", "changed")
+    await_reads(cluster, NAME, key, "first")
+
+
 def test_withdrawn_rights_stay_withdrawn_unless_they_are_named(cluster):
     iam, kms, _ = clients(cluster)
     good, left = new_user(iam, "app"), new_user(iam, "left")
