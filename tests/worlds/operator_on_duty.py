@@ -294,7 +294,8 @@ class Operator(cures.Person):
         self.is_repairing = False
         self.cured |= self.acted_on
         for fault in self.world.nemesis.active:
-            concerns_lost = any(self.is_lost(self.deployment.region_of(node)) for node in fault.nodes or set().union(*fault.cuts))
+            concerns_lost = any(self.is_lost(self.deployment.region_of(node)) or node not in self.deployment.machines  # its site was replaced
+                                for node in fault.nodes or set().union(*fault.cuts))
             if fault.undo and fault.is_visible and not concerns_lost and time.monotonic() - fault.began > NOTICE_SECONDS:
                 self.world.report("status", f"status reports no problem, although this fault lasts: {fault.text}", [f"unseen-{fault.kind}"])
         self.note_replacements()
