@@ -43,7 +43,8 @@ def bare(tmp_path):
     """Returns a function that runs a script in a copy of the checkout, on a release of Debian. All processes end with the script."""
     for part in ("upper/redoubt", "work", "root"):
         (tmp_path / part).mkdir(parents=True)
-    run("git", "clone", "--quiet", "--no-checkout", ROOT, tmp_path / "upper/redoubt")  # some checks read the history
+    # Some checks read the history. The checkout may borrow its objects from a folder that the installation cannot see.
+    run("git", "clone", "--quiet", "--no-checkout", "--dissociate", ROOT, tmp_path / "upper/redoubt")
     run("git", "reset", "--quiet", cwd=tmp_path / "upper/redoubt")
     files = subprocess.check_output("git ls-files -z | tar -c --null -T -", shell=True, cwd=ROOT)
     subprocess.run(["tar", "-x", "-C", tmp_path / "upper/redoubt"], input=files, check=True)
