@@ -31,9 +31,9 @@ def prepare(cluster: Cluster, secrets: int, folder: str) -> None:
 
 
 def in_browser(measurement: str, argument: object, cluster: Cluster | None = None) -> Any:
-    folder, _ = installed_client("browser")
+    folder, node = installed_client("browser")
     environment = browser_environment(CONFIG=str(cluster.config(REGION))) if cluster else browser_environment()
-    return json.loads(subprocess.check_output(["node", "bench.mjs", measurement, str(argument)], cwd=folder, env=environment))
+    return json.loads(subprocess.check_output([node, "bench.mjs", measurement, str(argument)], cwd=folder, env=environment))
 
 
 def compare(few_count: int, few: dict[str, int], many_count: int, many: dict[str, int]) -> None:

@@ -7,7 +7,7 @@ import threading
 
 import programs
 
-VERSION = "1.45.8"
+VERSION = "1.45.15"
 PINNED = (f"boto3=={VERSION}", f"botocore=={VERSION}", "jmespath==1.0.1", "python-dateutil==2.9.0.post0", "six==1.17.0", "urllib3==2.5.0")
 
 

@@ -6,6 +6,8 @@ import pathlib
 import shutil
 import subprocess
 
+from programs import NODE, find_recent
+
 HERE = pathlib.Path(__file__).resolve().parent
 
 
@@ -23,11 +25,15 @@ def copy_changed(sources: pathlib.Path, folder: pathlib.Path) -> None:
             shutil.copy(source, copy)
 
 
-def installed_client(what: str = "js", is_newest: bool = False) -> tuple[pathlib.Path, pathlib.Path | str]:
+def find_node() -> pathlib.Path:
+    return find_recent("node", "nodejs", NODE)
+
+
+def installed_client(what: str = "js", is_newest: bool = False) -> tuple[pathlib.Path, pathlib.Path]:
     """Copies the folder `what` into the build folder, and installs the versions of its package-lock.json there. With `is_newest`, every package
     is installed in its latest version instead, once for each build folder.
 
-    Returns the copy and the path of node. The packages with Node.js are for x64 and arm64; other machines use their own.
+    Returns the copy and the path of node. A folder may bring its own Node.js as a package, so that it needs no micromamba.
     """
     folder = pathlib.Path(os.environ.get("REDOUBT_BUILD", HERE.parents[1] / "build")) / f"{what}-{'newest' if is_newest else 'client'}"
     folder.mkdir(parents=True, exist_ok=True)
@@ -43,4 +49,4 @@ def installed_client(what: str = "js", is_newest: bool = False) -> tuple[pathlib
                 command = ["npm", "install", "--no-save", "--no-package-lock", *(f"{name}@latest" for name in names)]
             subprocess.run([*command, "--no-audit", "--no-fund", "--loglevel=error"], cwd=folder, check=True, timeout=600)
             done.write_text(wanted)
-    return folder, next(folder.glob("node_modules/node-linux-*/bin/node"), "node")
+    return folder, next(folder.glob("node_modules/node-linux-*/bin/node"), None) or find_node()

@@ -3,6 +3,7 @@ of Debian's packages, once a machine and for this user alone."""
 import fcntl
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -16,7 +17,9 @@ RETRY_PAUSES = (5, 30)  # in seconds; a package server can fail for a moment, an
 VERSIONS = {"ansible": "13.4.0", "coredns": "1.8.4", "kubernetes-node": "1.34.3", "etcd": "3.4.16", "kubernetes-client": "1.34.3",
             "kubernetes-helm": "3.19.0",
             "kubernetes-server": "1.34.3", "moto": "5.1.22", "opentofu": "1.11.5", "seaweedfs": "4.18", "terraform-provider-aws": "6.46.0",
-            "actionlint": "1.7.12", "docker-compose": "5.5.1", "go-sops": "3.13.1", "rocksdb": "10.9", "rust": "1.96.0", "vault": "2.0.1"}
+            "actionlint": "1.7.12", "docker-compose": "5.5.1", "go-sops": "3.13.1", "rocksdb": "10.9", "vault": "2.0.1"}
+# The clients and the examples need these versions of their languages, or later ones. CONTRIBUTING.md, "Toolchains", says where they come from.
+PYTHON, NODE, GO = "3.15", "26", "1.27.5"
 
 
 def find_program(name: str, package: str, *others: str) -> pathlib.Path:
@@ -24,6 +27,33 @@ def find_program(name: str, package: str, *others: str) -> pathlib.Path:
     be had."""
     own = None if others else shutil.which(name)
     return pathlib.Path(own) if own else find_installed(f"bin/{name}", package, *others)
+
+
+def version_of(*command: str | pathlib.Path) -> tuple[int, ...]:
+    """Returns the first version number that the command prints, or nothing if the program is missing."""
+    try:
+        output = subprocess.run(command, capture_output=True, text=True, timeout=60).stdout
+    except FileNotFoundError:
+        return ()
+    found = re.search(r"\d+(\.\d+)+", output)
+    return tuple(map(int, found[0].split("."))) if found else ()
+
+
+def find_recent(name: str, package: str, version: str) -> pathlib.Path:
+    """Returns the program of the PATH if it has at least this version, and otherwise conda-forge's. Raises LookupError if neither is available."""
+    if version_of(name, "--version") >= tuple(map(int, version.split("."))):
+        return find_program(name, package)
+    return find_installed(f"bin/{name}", f"{package}={version}")
+
+
+def find_python() -> pathlib.Path:
+    return find_recent("python3", "python", PYTHON)
+
+
+def find_go() -> pathlib.Path:
+    """Returns the pinned Go, which has gofmt beside it. Go 1.21 and later download it as a module, but Debian 12's Go 1.19 cannot."""
+    go = find_program("go", "go-nocgo") if version_of("go", "version") >= (1, 21) else find_installed("bin/go", "go-nocgo")
+    return pathlib.Path(run("env", f"GOTOOLCHAIN=go{GO}", go, "env", "GOROOT").splitlines()[-1], "bin", "go")
 
 
 def find_installed(file: str, *packages: str) -> pathlib.Path:
@@ -58,17 +88,18 @@ def find_sources(file: str, *packages: str) -> pathlib.Path:
     return cached(packages[0], file, unpack)
 
 
-def find_python_packages(module: str, *requirements: str) -> pathlib.Path:
+def find_python_packages(module: str, *requirements: str, python: str | pathlib.Path = sys.executable) -> pathlib.Path:
     """Returns a folder for PYTHONPATH with these packages of PyPI, which conda-forge lacks. Raises LookupError if they cannot be installed."""
     def install(folder: pathlib.Path) -> None:
-        run(sys.executable, "-m", "pip", "install", "--quiet", "--target", folder, *requirements)
-    return cached("+".join(requirements).replace("==", "-"), module, install).parent
+        run(python, "-m", "pip", "install", "--quiet", "--target", folder, *requirements)
+    name = "+".join(["python-{}.{}".format(*version_of(python, "--version")), *requirements])
+    return cached(name.replace("==", "-"), module, install).parent
 
 
-def run(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> None:
+def run(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> str:
     try:
-        subprocess.run(command, check=True, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                       timeout=INSTALL_SECONDS, cwd=cwd, env=ENVIRONMENT)
+        return subprocess.run(command, check=True, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              timeout=INSTALL_SECONDS, cwd=cwd, env=ENVIRONMENT).stdout
     except (OSError, subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
         raise LookupError(f"{command[0]} cannot install it: {str(getattr(error, 'stdout', None) or error)[-2000:]}") from error
 

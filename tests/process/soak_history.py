@@ -109,7 +109,7 @@ def porcupine_program():
     def build(folder):
         folder.mkdir()
         programs.run("env", "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false", go, "build", "-o", folder / "porcupine", ".", cwd=PORCUPINE)
-    go = programs.find_program("go", "go-nocgo")
+    go = programs.find_go()
     digest = hashlib.sha256(b"".join((PORCUPINE / name).read_bytes() for name in ("main.go", "go.mod", "go.sum")))
     return programs.cached(f"porcupine-{digest.hexdigest()[:16]}", "porcupine", build)
 

@@ -11,7 +11,7 @@ import pytest
 from browser_tests import PICTURES, browser_environment
 from cluster import BINARY, Cluster
 from dev import Dev
-from npm import installed_client
+from npm import find_node, installed_client
 from releases import release_binary
 from seed import IS_LONG
 from test_canary import paths_below
@@ -24,9 +24,9 @@ TESTS = [(f"{part}/{json.loads(name)}", kind.startswith("slow")) for part, text 
 @pytest.fixture(scope="module")
 def worker():
     """Returns a function that sends a request to browser/worker.mjs, and returns its result."""
-    folder, _ = installed_client("browser")
+    folder, node = installed_client("browser")
     reading, writing = os.pipe()
-    with open(reading) as responses, subprocess.Popen(["node", "worker.mjs", str(writing)], cwd=folder, env=browser_environment(),
+    with open(reading) as responses, subprocess.Popen([node, "worker.mjs", str(writing)], cwd=folder, env=browser_environment(),
                                                       stdin=subprocess.PIPE, pass_fds=[writing], text=True) as process:
         os.close(writing)
 
@@ -65,13 +65,13 @@ def test_scenario(worker, name):
 @pytest.mark.slow
 def test_a_region_of_a_former_release():
     """0.2.0 is the last release without the operations that were added for the console."""
-    folder, _ = installed_client("browser")
+    folder, node = installed_client("browser")
     with Cluster(["us-east-1", "eu-west-1"]) as cluster:
         cluster.binaries["eu-west-1"] = release_binary("0.2.0")
         cluster.start()
         address = {"names": cluster.regions, "endpoints": {region: cluster.endpoint(region) for region in cluster.regions},
                    "key": {"id": cluster.access_key, "secret": cluster.secret_key}}
-        subprocess.run(["node", "former_release.mjs"], cwd=folder, env=browser_environment(ADDRESS=json.dumps(address)), check=True)
+        subprocess.run([node, "former_release.mjs"], cwd=folder, env=browser_environment(ADDRESS=json.dumps(address)), check=True)
 
 
 def test_no_link_in_a_log():
@@ -92,4 +92,4 @@ def test_no_link_in_a_log():
 def test_properties_of_the_value_editor():
     """Needs no browser. The build has installed esbuild in console/."""
     here = pathlib.Path(__file__).resolve().parent
-    subprocess.run(["node", here / "browser" / "value_properties.mjs", here.parents[1] / "console"], check=True)
+    subprocess.run([find_node(), here / "browser" / "value_properties.mjs", here.parents[1] / "console"], check=True)

@@ -1,7 +1,6 @@
 """The parts of docs/testing.md and examples/ that need downloads: the installed package, pytest-xdist, Go, Java, and the recipes' linters."""
 import os
 import shutil
-import sys
 
 import pytest
 
@@ -11,14 +10,14 @@ from test_kit_guide import EXAMPLES, INSTALLS, ROOT, TESTS, run, write
 from tools import find_tool
 
 # Debian's boto3 ignores AWS_ENDPOINT_URL, and this version reads it. The tests cover both.
-PINNED = ("boto3==1.45.8", "botocore==1.45.8", "pytest==9.2.0")
-TOOLS = ("pytest-xdist==3.9.0", "testcontainers==4.15.0", "mypy==2.5.0")
+PINNED = ("boto3==1.45.15", "botocore==1.45.15", "pytest==9.2.0")
+TOOLS = ("pytest-xdist==3.9.0", "testcontainers==4.16.0", "mypy==2.5.0")
 
 
 def test_go(redoubt):
-    go = find_tool("Go", "go", "go-nocgo")
+    go = programs.find_go()
     variables = {"CGO_ENABLED": "0", "GOFLAGS": "-buildvcs=false", "GOTELEMETRY": "off"}
-    assert run(go.resolve().with_name("gofmt"), "-l", ".", cwd=EXAMPLES / "go") == ""
+    assert run(go.with_name("gofmt"), "-l", ".", cwd=EXAMPLES / "go") == ""
     run(go, "vet", cwd=EXAMPLES / "go", **variables)
     run(go, "test", "-count=1", cwd=EXAMPLES / "go", **variables)
     assert len(redoubt.requests("StopReplicationToReplica")) == 1
@@ -45,7 +44,7 @@ def checkout(tmp_path_factory):
 def installed(request, checkout, tmp_path_factory):
     """The bin folder of a new virtual environment, into which the guide's command has installed the package."""
     folder = tmp_path_factory.mktemp("venv")
-    run(sys.executable, "-m", "venv", folder, cwd=folder)
+    run(programs.find_python(), "-m", "venv", folder, cwd=folder)
     (folder / "constraints").write_text("\n".join(PINNED))
     run("sh", "-c", request.param.replace("URL", checkout.as_uri()), cwd=checkout.parent, PATH=f"{folder / 'bin'}:{os.environ['PATH']}",
         PIP_CONSTRAINT=str(folder / "constraints"))
@@ -55,7 +54,7 @@ def installed(request, checkout, tmp_path_factory):
 @pytest.fixture(scope="module")
 def tools():
     """A folder for PYTHONPATH with pytest-xdist, Testcontainers and mypy."""
-    return str(programs.find_python_packages("xdist", *TOOLS, PINNED[-1]))
+    return str(programs.find_python_packages("xdist", *TOOLS, PINNED[-1], python=programs.find_python()))
 
 
 def test_the_installed_package_under_xdist(tmp_path, installed, tools, nowhere):

@@ -295,7 +295,8 @@ def test_in_a_browser(redoubt):
     # The headless shell would not do, because it sends other headers than a user's browser.
     settings = {"ENDPOINT": redoubt.endpoint, **chromium_settings("chromium"),
                 "LINK": command(redoubt, WEST, "console", "--endpoint", redoubt.endpoint).strip()}
-    done = subprocess.run(["node", "origins.mjs"], cwd=installed_client("browser")[0], env={**os.environ, **settings}, stdout=subprocess.PIPE,
+    folder, node = installed_client("browser")
+    done = subprocess.run([node, "origins.mjs"], cwd=folder, env={**os.environ, **settings}, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=300)
     assert done.returncode == 0 and done.stdout.endswith("ok\n"), done.stdout
     assert names(redoubt, WEST) == ["kept"]

@@ -391,7 +391,8 @@ def in_browser(address, key, button):
     """Signs in on the page, and presses the button. Returns the code that the page shows, if any."""
     settings = {"ADDRESS": address, "KEY_ID": key["AccessKeyId"], "KEY_SECRET": key["SecretAccessKey"], "BUTTON": button,
                 **chromium_settings()}
-    return subprocess.run(["node", "login.mjs"], cwd=installed_client("browser")[0], env={**os.environ, **settings}, stdout=subprocess.PIPE,
+    folder, node = installed_client("browser")
+    return subprocess.run([node, "login.mjs"], cwd=folder, env={**os.environ, **settings}, stdout=subprocess.PIPE,
                           text=True, timeout=120, check=True).stdout
 
 

@@ -380,11 +380,11 @@ def test_a_provider_that_hangs_blocks_no_worker_and_its_calls_are_bounded(site):
 
 def play(site, scenario, **settings):
     """Runs a scenario of browser/sign_in.mjs, and returns what it has printed."""
-    folder, _ = installed_client("browser")
+    folder, node = installed_client("browser")
     PICTURES.mkdir(parents=True, exist_ok=True)
     settings.update(chromium_settings(), ORIGIN=site.nodes[0], PICTURES=str(PICTURES), REDOUBT=BINARY,
                     CONFIG=str(site.cluster.config(EAST)))
-    done = subprocess.run(["node", "sign_in.mjs", scenario], cwd=folder, env={**os.environ, **settings}, capture_output=True, text=True, timeout=300)
+    done = subprocess.run([node, "sign_in.mjs", scenario], cwd=folder, env={**os.environ, **settings}, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0 and done.stdout.endswith("ok\n"), f"{done.stdout}{done.stderr}\na picture is in {PICTURES}"
     return done.stdout.removesuffix("ok\n")
 

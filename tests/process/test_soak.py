@@ -56,7 +56,7 @@ def porcupine():
 # -- the checkers --
 
 def test_the_go_program_is_formatted_and_vetted():
-    go = programs.find_program("go", "go-nocgo").resolve()
+    go = programs.find_go()
     assert subprocess.run([go.with_name("gofmt"), "-d", "."], cwd=PORCUPINE, capture_output=True, text=True, check=True).stdout == ""
     programs.run("env", "CGO_ENABLED=0", go, "vet", ".", cwd=PORCUPINE)
 

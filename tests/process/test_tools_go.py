@@ -1,26 +1,16 @@
 """Clients that are written in Go work unchanged through a switchover: AWS's SDK and caching library, External Secrets, sops and gomplate.
 The modules in tools/go pin the versions of the libraries."""
-import pathlib
-import re
-
 import pytest
 
 from compiled_clients import FIRST, ROLE, ClientPlace, build
 from machine import lacks
-from programs import cached, find_installed, find_program
+from programs import cached, find_go, find_program
 from tools import HERE
 
 SOURCES = HERE / "go"
 GOMPLATE = "4.3.3"
-# External Secrets needs a newer Go than conda-forge has. Another version of Go downloads this toolchain as a module.
 # The compiler's flags turn off optimization and debugging information, which shortens the first build.
-GO_SETTINGS = {"GOTOOLCHAIN": "go1.26.8", "CGO_ENABLED": "0", "GOFLAGS": "-buildvcs=false '-gcflags=all=-N -l -dwarf=false'", "GOTELEMETRY": "off"}
-
-
-def find_go():
-    go = find_program("go", "go-nocgo")
-    minor = int(re.search(r"go1\.(\d+)", build(go, "version", cwd=HERE, GOTOOLCHAIN="local"))[1])
-    return go if minor >= 21 else find_installed("bin/go", "go-nocgo")  # Debian 12's Go 1.19 cannot download a toolchain.
+GO_SETTINGS = {"CGO_ENABLED": "0", "GOFLAGS": "-buildvcs=false '-gcflags=all=-N -l -dwarf=false'", "GOTELEMETRY": "off"}
 
 
 def run_go(*arguments, cwd=SOURCES, **options):
@@ -30,7 +20,7 @@ def run_go(*arguments, cwd=SOURCES, **options):
 def build_module(name, folder):
     """Go's build cache holds the dependencies, and notices changed sources."""
     run_go("list", "-deps", cwd=SOURCES / name, error=LookupError)  # This downloads only the modules that the build needs.
-    assert build(pathlib.Path(run_go("env", "GOROOT").strip()) / "bin/gofmt", "-l", ".", cwd=SOURCES / name) == ""
+    assert build(find_go().with_name("gofmt"), "-l", ".", cwd=SOURCES / name) == ""
     run_go("build", "-o", folder / name, cwd=SOURCES / name)
     run_go("vet", cwd=SOURCES / name)
     return folder / name

@@ -14,7 +14,7 @@ from account_copies import allow, may, policy
 from cluster import REGIONS, eventually
 from living_client import allow_on_group, create_user, living_client
 from machine import lacks
-from programs import INSTALL_SECONDS
+from programs import INSTALL_SECONDS, version_of
 from tools import HERE, GroupPlace, Place
 
 EAST, WEST = REGIONS[:2]
@@ -25,8 +25,8 @@ TEXT = 'pässwörd "with" \\ and \U0001f511'
 @pytest.fixture(scope="module")
 def class_path(tmp_path_factory):
     """Builds a copy of the Maven project before the first test leaves the network. Maven keeps the downloads in its own cache."""
-    if not shutil.which("mvn"):
-        lacks("Maven")
+    if version_of("mvn", "--version") < (3, 10):
+        lacks("Maven 3.10")
     folder = tmp_path_factory.mktemp("java")
     shutil.copytree(HERE / "java", folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("target"))
     subprocess.run(["mvn", "--batch-mode", "--quiet", "compile", "dependency:build-classpath", "-Dmdep.outputFile=libraries"], cwd=folder,

@@ -2,7 +2,6 @@
 import hashlib
 import json
 import shutil
-import sys
 
 import pytest
 
@@ -23,7 +22,7 @@ def installed():
     requirements = SOURCES / "requirements.txt"
 
     def install(folder):
-        programs.run(sys.executable, "-m", "venv", folder)
+        programs.run(programs.find_python(), "-m", "venv", folder)
         programs.run(folder / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check", "--no-compile", "--requirement", requirements)
     try:
         return programs.cached(f"python-clients-{hashlib.sha256(requirements.read_bytes()).hexdigest()[:12]}", "bin/airflow", install).parent

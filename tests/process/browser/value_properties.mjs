@@ -1,11 +1,8 @@
 // Seeded property tests of the code that reads and edits values in the console: node value_properties.mjs CONSOLE-FOLDER
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { webcrypto } from "node:crypto";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-
-globalThis.crypto ??= webcrypto; // Node.js 18 lacks this global of browsers
 
 const ROUNDS = 2000;
 const MODULES = ["value/draft", "value/json_object", "value/line_ends", "value/password", "value/pasted", "value/value", "secret/commands"];

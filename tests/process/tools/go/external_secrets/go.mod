@@ -1,6 +1,6 @@
 module redoubt.test/external_secrets
 
-go 1.26.5
+go 1.27
 
 require (
 	github.com/external-secrets/external-secrets/apis v0.0.0
