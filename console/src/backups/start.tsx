@@ -1,7 +1,7 @@
 // Starts a backup and follows it. The region's status does not report the failure of a backup that somebody has started.
 import { Archive } from "lucide-preact";
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { useAction } from "../api/hooks";
 import { sleep } from "../api/sleep";
 import { Button, ErrorBox, messageOf, plural, toast } from "../design";
@@ -43,7 +43,7 @@ export function useBackUpNow(status: BackupStatus | null, reload: () => void): {
   const mayCreate = useMay("redoubt:CreateBackup");
   const action = useAction(reload);
   const hasLeft = useRef(false);
-  useEffect(() => () => void (hasLeft.current = true), []);
+  useLayoutEffect(() => () => void (hasLeft.current = true), []);
 
   const backUp = async () => {
     const started = await call<Started>("redoubt.CreateBackup");

@@ -138,7 +138,7 @@ export function Chart(props: ChartProps) {
 
   return (
     <div class="chart" role="img" aria-label={summary}>
-      <div ref={canvas} style={{ height: HEIGHT }} />
+      <div ref={canvas} style={{ height: `${HEIGHT}px` }} />
       {index !== null && index < times.length && <Readout {...props} index={index} />}
     </div>
   );

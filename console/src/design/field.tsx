@@ -29,7 +29,9 @@ interface Controlled {
   onValue: (value: string) => void;
 }
 
-type InputProps = Omit<InputHTMLAttributes, "value" | "label">;
+// The attributes are a union with one member for each type of input. A plain Omit would keep only what the members share.
+type Uncontrolled<Attributes> = Attributes extends unknown ? Omit<Attributes, "value" | "label"> : never;
+type InputProps = Uncontrolled<InputHTMLAttributes>;
 
 export function TextField({ label, hint, problem, value, onValue, ...rest }: Labelled & Controlled & InputProps) {
   return (
@@ -54,11 +56,13 @@ export function SelectField({ label, hint, problem, value, onValue, options }: L
 
 /** A field for toolbars. Its label is also its placeholder. */
 export function SearchField({ label, value, onValue, ...rest }: { label: string } & Controlled & InputProps) {
+  // Preact's types allow the role of a combo box only on a text input. Browsers allow it on a search input too.
+  const attributes = { type: "search", ...rest } as InputHTMLAttributes;
   return (
     <div class="search-field">
       <Search />
       <input
-        type="search" aria-label={label} placeholder={label} spellcheck={false} autocomplete="off" {...rest}
+        aria-label={label} placeholder={label} spellcheck={false} autocomplete="off" {...attributes}
         value={value} onInput={(event) => onValue(event.currentTarget.value)}
       />
     </div>

@@ -1,6 +1,6 @@
 // The dialog of a switchover or a failover: the choice of the new primary, its dry run, the progress and the result.
 import { LoaderCircle } from "lucide-preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { useAction, useQuery } from "../api/hooks";
 import { Button, Choice, Dialog, ErrorBox, Loading, Notice, Status, TextField } from "../design";
 import { useAnyRegion } from "../session/any_region";
@@ -145,7 +145,7 @@ export function MoveDialog({ operation, group, via, onClose }: MoveDialogProps) 
   const move = { operation, group: group.name, target, via };
   const may = useMay(`redoubt:${operation}`, target, via);
   const { value: plan, error: planError } = useQuery((signal) => planMove(call, move, signal), [target, attempt], { enabled: may });
-  useEffect(() => () => closing.abort(), []);
+  useLayoutEffect(() => () => closing.abort(), []);
 
   // A loss is accepted only if the dry run on the screen has stated it. Otherwise the server refuses, and the dry run is repeated.
   const confirm = async () => {

@@ -11,7 +11,7 @@ export function NewKey({ onClose }: { onClose: () => void }) {
   const [Description, setDescription] = useState("");
   const [MultiRegion, setMultiRegion] = useState(false);
   // If only the alias is refused, the next attempt must not create a second key.
-  const created = useRef<string>();
+  const created = useRef<string | undefined>(undefined);
   const [isCreated, setCreated] = useState(false);
   const act = async () => {
     const id = (created.current ??= (await kms<{ KeyMetadata: KmsKey }>("CreateKey", { Description, MultiRegion })).KeyMetadata.KeyId);

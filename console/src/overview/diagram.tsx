@@ -62,7 +62,7 @@ function RoundTrip({ ms, from, to, middle }: { ms: number; from: Position; to: P
 function RegionBox({ region, centre, layout }: { region: RegionView; centre: Position; layout: Layout }) {
   const { name, state, nodes, primaryOf } = region;
   const primary = primaryOf.length === 0 ? undefined : `Primary of ${listOf(primaryOf)}`;
-  const place = { left: centre.x - layout.box.x / 2, top: centre.y - layout.box.y / 2, width: layout.box.x, height: layout.box.y };
+  const place = { left: `${centre.x - layout.box.x / 2}px`, top: `${centre.y - layout.box.y / 2}px`, width: `${layout.box.x}px`, height: `${layout.box.y}px` };
   const running = nodes.filter(({ node }) => node.answers).length;
   const look = `region-box ${state.tone} ${centre.y > layout.height / 2 + 1 ? "lower" : "upper"}`;
   if (layout.isCompact) {
@@ -140,7 +140,7 @@ export function Diagram({ regions, links }: { regions: readonly RegionView[]; li
     <div
       ref={ref}
       class={layout.isCompact ? "diagram crowded" : "diagram"}
-      style={{ height: layout.height }}
+      style={{ height: `${layout.height}px` }}
       role="img"
       aria-label={summary}
     >

@@ -1,5 +1,5 @@
 // The dialog of an action on several secrets: its choices, its progress, and the secrets for which it has failed.
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Button, count, Dialog, FormButtons, Notice, plural, SelectField, TextField, toast } from "../design";
 import { useCall, useSession } from "../session/context";
 import { useRights } from "../session/rights";
@@ -157,10 +157,10 @@ export function BulkDialog({ action, selected, onClose }: BulkDialogProps) {
     if (action.effect === undefined) {
       void start(defaults);
     }
-    return () => {
-      run.isGone = true;
-      run.stop.abort();
-    };
+  }, []);
+  useLayoutEffect(() => () => {
+    run.isGone = true;
+    run.stop.abort();
   }, []);
 
   const end = () => (run.hasStarted && !isOver ? run.stop.abort() : onClose(run.hasStarted ? run.changed : null));

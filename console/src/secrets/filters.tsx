@@ -1,6 +1,6 @@
 // The controls that narrow the list, and the notes about what the list cannot show.
 import { Lock } from "lucide-preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { count, Notice, plural, SearchField, Status, Tabs } from "../design";
 import { useSession } from "../session/context";
 import { setParams, useRoute } from "../shell/route";
@@ -29,7 +29,7 @@ function ParamField({ name, ...rest }: { name: string; label: string; placeholde
   const inUrl = useRoute().params.get(name) ?? "";
   const [typed, setTyped] = useState<string | null>(null);
   const timer = useRef(0);
-  useEffect(() => () => window.clearTimeout(timer.current), []);
+  useLayoutEffect(() => () => window.clearTimeout(timer.current), []);
   const onValue = (text: string) => {
     setTyped(text);
     window.clearTimeout(timer.current);

@@ -8,7 +8,7 @@ export type Fill = (text: string) => void;
 /** The caller renders `picker`. `upload` asks for a file, and passes it to `fill`, or without `fill` to `onWholeValue`. */
 export function useUpload(onWholeValue: (value: Value) => void, onError: (error: unknown) => void) {
   const input = useRef<HTMLInputElement>(null);
-  const target = useRef<Fill>();
+  const target = useRef<Fill | undefined>(undefined);
   const upload = (fill?: Fill) => {
     target.current = fill;
     input.current!.click();
