@@ -146,7 +146,8 @@ class Machine:
     def install_build(self, *loaded):
         """Installs the tested program, the libraries that it needs and the units, which is much quicker than building the package.
         `loaded` are the paths of libraries that the program opens by itself."""
-        for library in [*loaded, *re.findall(r"=> (/\S+)", run("ldd", BINARY, *loaded))]:
+        debians = f"LD_LIBRARY_PATH=/usr/lib/{platform.machine()}-linux-gnu"  # A newer compiler may have put its own libraries before these.
+        for library in [*loaded, *re.findall(r"=> (/\S+)", run("env", debians, "ldd", BINARY, *loaded))]:
             if not self.path(library[1:]).exists():
                 shutil.copy(library, self.path(library[1:]))
         shutil.copy(BINARY, self.path("usr/bin/redoubt"))
