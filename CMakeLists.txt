@@ -1,8 +1,8 @@
 # Redoubt. Presets: release, dev (ASan and UBSan), tsan; see CMakePresets.json. `tests/run` runs the tests.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4) # CONTRIBUTING.md, "Toolchains", says why 3.25 must still work
 project(redoubt VERSION 0.4.0 LANGUAGES C)
 
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -89,10 +89,10 @@ house_protobuf(api api/access/key_questions.proto api/access/session.proto api/r
                api/restore/undo/items.proto)
 # The console: scripts/console says what becomes of it without npm.
 set(CONSOLE_FILES ${CMAKE_BINARY_DIR}/generated/console_files.c)
-file(GLOB_RECURSE CONSOLE_SOURCES CONFIGURE_DEPENDS console/src/* console/*.json console/*.mjs console/*.html console/*.svg)
-list(FILTER CONSOLE_SOURCES EXCLUDE REGEX "/node_modules/")
-add_custom_command(OUTPUT ${CONSOLE_FILES} COMMAND ${CMAKE_SOURCE_DIR}/scripts/console ${CONSOLE_FILES} DEPENDS ${CONSOLE_SOURCES} scripts/console
-                   COMMENT "Building the console")
+file(GLOB_RECURSE CONSOLE_SOURCES CONFIGURE_DEPENDS console/src/*)
+file(GLOB CONSOLE_TOP CONFIGURE_DEPENDS console/*.json console/*.mjs console/*.html console/*.svg)
+add_custom_command(OUTPUT ${CONSOLE_FILES} COMMAND ${CMAKE_SOURCE_DIR}/scripts/console ${CONSOLE_FILES}
+                   DEPENDS ${CONSOLE_SOURCES} ${CONSOLE_TOP} scripts/console COMMENT "Building the console")
 list(APPEND HOUSE_GENERATED_api ${CONSOLE_FILES})
 house_folder(api audit backup replication rotation PkgConfig::EVENT PkgConfig::JANSSON)
 

@@ -1,7 +1,8 @@
 # Compiler flags that make an overflow harder to exploit. A flag is added only if the compiler supports it for this processor, and the
 # packager's own flags do not set it already.
 include(CheckCCompilerFlag)
-foreach(flag -fstack-protector-strong -fcf-protection)
+# Since GCC 15, an initializer clears only the first member of a union unless -fzero-init-padding-bits asks for more.
+foreach(flag -fstack-protector-strong -fcf-protection -fzero-init-padding-bits=unions)
   string(MAKE_C_IDENTIFIER "REDOUBT_HAS${flag}" has)
   check_c_compiler_flag(${flag} ${has})
   if(${has})

@@ -3,6 +3,7 @@
 set(REDOUBT_WARNINGS
     -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes
     -Wold-style-definition -Wformat=2 -Wvla -Wimplicit-fallthrough -Wpointer-arith -Wwrite-strings -Wundef
-    -Wcast-qual -Wswitch-enum -Wno-unused-parameter)
+    -Wcast-qual -Wswitch-enum -Wno-unused-parameter -Wno-enum-float-conversion)
 # -Wno-unused-parameter: callbacks of vendors and of tables have fixed signatures.
+# -Wno-enum-float-conversion: our integer constants are members of unnamed enums, and clang would refuse them beside a double.
 # -Wswitch-enum is about our own enums; libevent's and OpenSSL's are not switched over.

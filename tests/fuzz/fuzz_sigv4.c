@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 enum { HEADERS_MAX = 64 };
 
 static const int64_t NOW_MS = 1768480245000; /* of the corpus */
-static const uint8_t KEY[32] = "a key that signed nothing at all";
+static const uint8_t KEY[] = "a key that signed nothing at all";
 
 /* Up to `separator`, which *at moves behind; to `end` without one. */
 static size_t take(const char **at, const char *end, char separator, const char **ret) {

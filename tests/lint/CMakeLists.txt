@@ -29,7 +29,7 @@ suite_test(lint/console COMMAND ${LINTERS} console RELEASE full BACKGROUND PROGR
 
 # The C linters need the generated headers, which are built with the program and with the fuzzers' inputs.
 foreach(linter clang clang_tidy)
-  string(REPLACE "_" "-" package ${linter}-14)
+  string(REPLACE "_" "-" package ${linter}-22)
   set(shared COMPILES PROGRAMS redoubt fuzz_inputs PACKAGES ${package})
   suite_test(lint/${linter}.recent COMMAND ${LINTERS} ${linter} --recent RELEASE full ${shared})
   suite_test(lint/${linter} COMMAND ${LINTERS} ${linter} RELEASE full ${shared})

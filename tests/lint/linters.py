@@ -12,6 +12,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "process"))
@@ -22,7 +23,6 @@ from releases import PREVIOUS, RELEASES  # noqa: E402
 from table import previous_submission  # noqa: E402
 
 BEGAN = "2492df2"
-GCC_ONLY = "-Wno-unknown-warning-option"  # the commands are gcc's, and turn off warnings that clang does not have
 
 
 def git(*arguments: str) -> list[str]:
@@ -88,16 +88,23 @@ def c_sources(options: argparse.Namespace) -> set[str]:
     return {path for path in paths if path.endswith(".c")}
 
 
+def commands_for_clang(build: pathlib.Path) -> list[dict[str, str]]:
+    """Returns the build's compile commands without the option that clang refuses, and with no complaint about warnings that only gcc has."""
+    entries = json.loads((build / "compile_commands.json").read_text())
+    return [entry | {"command": re.sub(r" -fzero-init-padding-bits=\S+", "", entry["command"]) + " -Wno-unknown-warning-option"} for entry in entries]
+
+
 def clang(options: argparse.Namespace) -> int:
     sources = {str(ROOT / path) for path in c_sources(options) - new_files()}
-    entries = json.loads((options.build / "compile_commands.json").read_text())
-    return report([["sh", "-c", f"clang-14 -fsyntax-only {GCC_ONLY} {entry['command'].split(' ', 1)[1]}", entry["file"]]
-                   for entry in entries if entry["file"] in sources], options.build)
+    return report([["sh", "-c", f"clang-22 -fsyntax-only -Qunused-arguments {entry['command'].split(' ', 1)[1]}", entry["file"]]
+                   for entry in commands_for_clang(options.build) if entry["file"] in sources], options.build)
 
 
 def clang_tidy(options: argparse.Namespace) -> int:
     paths = sorted(c_sources(options) & new_files())
-    return report([["clang-tidy-14", "--quiet", f"--extra-arg={GCC_ONLY}", "-p", str(options.build), path] for path in paths], ROOT)
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "compile_commands.json").write_text(json.dumps(commands_for_clang(options.build)))
+        return report([["clang-tidy-22", "--quiet", "-p", folder, path] for path in paths], ROOT)
 
 
 def flake8(options: argparse.Namespace) -> int:
@@ -125,10 +132,10 @@ def shellcheck(options: argparse.Namespace) -> int:
 def console(options: argparse.Namespace) -> int:
     """Checks the types and the style of the console, and the style of the script that drives the browser and of the example in JavaScript."""
     os.environ["REDOUBT_BUILD"] = str(options.build)
-    folder, _ = installed_client("browser")
+    folder, node = installed_client("browser")
     tools = folder / "node_modules"
-    types = subprocess.run(["node", str(tools / "typescript" / "bin" / "tsc"), "-p", "console"], cwd=ROOT)
-    style = subprocess.run(["node", str(tools / "eslint" / "bin" / "eslint.js"), "--config", str(folder / "eslint.config.mjs"),
+    types = subprocess.run([node, str(tools / "typescript" / "bin" / "tsc"), "-p", "console"], cwd=ROOT)
+    style = subprocess.run([node, str(tools / "eslint" / "bin" / "eslint.js"), "--config", str(folder / "eslint.config.mjs"),
                             "console/src", "console/build.mjs", "console/bundle.mjs", "tests/process/browser", "examples/javascript"], cwd=ROOT)
     return types.returncode or style.returncode
 

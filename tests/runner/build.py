@@ -18,7 +18,7 @@ SUITES_AT_ONCE = 3  # more suites on real time delay each other's nodes beyond t
 OUTPUT_MAX = 4 << 20  # bytes of a test's output that are searched for skips and missed time limits
 CAUSE_LINES, CAUSE_WIDTH = 8, 300
 ERROR_LINE = re.compile(r"(?m)^(?:E +\S|FAILED |ERROR |\w*Error\b|\[ +(?:ERROR|LINE) +\]|SUMMARY: ).*")
-TOOLCHAINS = {"dev": ["lld"], "clang": ["lld", "clang-14", "libclang-rt-14-dev"]}
+TOOLCHAINS = {"dev": ["lld"], "clang": ["lld", "clang-22", "libclang-rt-22-dev"]}
 
 
 class BuildError(Exception):

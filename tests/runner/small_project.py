@@ -47,7 +47,7 @@ class Project:
         return path
 
     def define(self, *lines, language="NONE"):
-        self.write("CMakeLists.txt", "\n".join(["cmake_minimum_required(VERSION 3.25)", f"project(small {language})", "enable_testing()",
+        self.write("CMakeLists.txt", "\n".join(["cmake_minimum_required(VERSION 3.25...4.4)", f"project(small {language})", "enable_testing()",
                                                 "include(tests/suite.cmake)", *lines, ""]))
 
     def define_pytest(self, text, name="process/it", options="RELEASE quick"):

@@ -81,7 +81,7 @@ static int victim(const char *path, uint64_t seed) {
     }
     last = image->first_index + image->n_entries - 1;
     log_image_free(image);
-    for (uint64_t i = 0;; i++) {
+    for (;;) {
         size_t n = (size_t)roll(&seed, BATCH_MAX) + 1;
         for (size_t k = 0; k < n; k++) {
             entries[k] = (struct log_entry){.term = 1, .type = 1};

@@ -265,7 +265,7 @@ static void every_promise_is_kept(void **state) {
     fake.recovery_key = public_key;
     manager = make(forever_ms);
     (void)run_check(manager);
-    for (unsigned round = 0; round < KINDS * HARMS; round++) {
+    for (unsigned round = 0; round < (unsigned)KINDS * HARMS; round++) {
         write_segments(manager, 1 + below(&fake.past, 3));
         if (below(&fake.past, 3) == 0) { /* another node becomes the leader */
             finish(manager);
