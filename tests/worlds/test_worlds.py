@@ -11,7 +11,7 @@ from seed import IS_LONG, SEED
 
 N_FRESH = 200
 FOUND_FIXED_FAULTS = (20016, 20104, 30045, 30062, 50165, 50193, 1011142, 1020195, 1040097, 1060114,
-                      3, 29, 41, 64, 573, 82985, 1000669, 1050201, 1082537, 88147, 88152, 88234, 88305, 1088072, 3000196)
+                      3, 29, 41, 64, 573, 82985, 1000669, 1050201, 1082537, 88147, 88152, 88234, 88305, 1088072)
 FOUND_SERVING_FAULTS = (16, 62, 122, 20452, 20785, 30048, 30103, 1000001, 1000016, 1000020, 1000030, 1003314, 1020208,
                         1020305, 1020552, 1030092, 1030123, 1050130, 88074, 88184, 88464)
 
@@ -35,6 +35,11 @@ def test_a_known_fault_still_appears(fault):
 @pytest.mark.parametrize("seed", FOUND_FIXED_FAULTS)
 def test_a_fixed_fault_stays_away(seed):
     assert world(seed).cured
+
+
+def test_an_undo_that_reports_success_has_been_done():
+    """In this world, a primary that was cut off once reported that nothing had to be undone."""
+    assert any("UNDONE at" in line for line in world(3000196).trace)
 
 
 @pytest.mark.parametrize("seed", FOUND_SERVING_FAULTS)
