@@ -45,10 +45,13 @@ def test_every_declared_test_is_found(worker):
     assert len(dict(TESTS)) == len(TESTS), "two tests have the same name"
 
 
-def test_playwright_accepts_the_node_of_debian_12():
-    """Playwright refuses to start on an older Node.js than it declares, and a developer's newer one would hide that."""
-    lock = json.loads((pathlib.Path(__file__).parent / "browser" / "package-lock.json").read_text())
-    assert lock["packages"]["node_modules/playwright-core"]["engines"]["node"] == ">=18"
+def test_playwright_starts_on_a_machine_with_the_node_of_debian_12(tmp_path, monkeypatch):
+    """Playwright refuses to start on Node.js 18, and a developer's newer one would hide that."""
+    folder, _ = installed_client("browser")
+    (tmp_path / "node").write_text("#!/bin/sh\necho v18.20.4\n")
+    (tmp_path / "node").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    assert subprocess.check_output([find_node(), "--print", "require('playwright-core').chromium.name()"], cwd=folder, text=True) == "chromium\n"
 
 
 @pytest.mark.parametrize("part", [part for part, text in SCENARIOS.items() if re.search(r"\bview\(", text)])
