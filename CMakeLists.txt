@@ -42,6 +42,7 @@ add_compile_definitions(_GNU_SOURCE REDOUBT_VERSION="${PROJECT_VERSION}")
 # Nothing replaces our functions when the program is loaded, and libraries are bound then: calls need no detour.
 add_compile_options(-fno-semantic-interposition -fno-plt)
 add_compile_options(-pipe) # the compiler passes its output to the assembler without a temporary file, which is faster
+add_link_options(LINKER:--build-id) # debugging symbols are found by this id, and only some compilers add it unasked
 if(REDOUBT_SANITIZE)
   add_compile_options(-fsanitize=${REDOUBT_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${REDOUBT_SANITIZE})
