@@ -186,7 +186,7 @@ static uint64_t reasons_of(const struct doubt *doubt, const struct doubt_facts *
     const bool was_removed =
         cause == DOUBT_NEWCOMER && region_list_has(doubt->protected_names, doubt->region);
     uint64_t reasons = REASON_IF(LOST_GROUP, cause == DOUBT_LOST_GROUP) |
-                       REASON_IF(EXPELLED, was_removed && facts->is_refused) |
+                       REASON_IF(EXPELLED, was_removed && facts->refusing[0] != '\0') |
                        REASON_IF(WENT_BACK, cause == DOUBT_WENT_BACK) |
                        REASON_IF(NEWCOMER, cause == DOUBT_NEWCOMER) |
                        REASON_IF(UNHEARD, cause == DOUBT_UNHEARD);

@@ -45,8 +45,8 @@ static void sort_region(void *arg, const struct peer_region *region) {
         if (region->configured != NULL) {
             region_list_add(facts->configured_witnesses, REGION_LIST, region->name);
         }
-    } else {
-        facts->is_refused |= region->probes.was_refused;
+    } else if (region->probes.was_refused) {
+        region_list_add(facts->refusing, REGION_LIST, region->name);
     }
 }
 
@@ -115,13 +115,17 @@ static bool any_owes(const struct doubt *doubt, const struct doubt_facts *facts,
     return false;
 }
 
-static bool any_has_answered(const struct doubt *doubt, const char *list) {
+static bool have_common_region(const char *list, const char *other) {
     for (char region[REGION_TEXT]; region_list_take(&list, region);) {
-        if (region_list_has(doubt->answered, region)) {
+        if (region_list_has(other, region)) {
             return true;
         }
     }
     return false;
+}
+
+static bool any_has_answered(const struct doubt *doubt, const char *list) {
+    return have_common_region(list, doubt->answered);
 }
 
 void doubt_note_answer(struct doubt *doubt, const char *peer, const char *protected_names) {
@@ -153,7 +157,9 @@ static bool is_lost(const struct remembered_group *group, const struct doubt_fac
 
 /* Marks this region as a newcomer, which fails /readyz?current, if a group has removed it but still
  * serves the clients that sign for its name. A region that leaves a group with a prefix may go on
- * serving its other secrets, so it is marked only if it was down during the removal. */
+ * serving its other secrets, so it is marked only if it was down during the removal. A member that
+ * was restored to before the removal still answers it, so the refusal of another member counts too.
+ */
 static void note_removal(struct doubt *doubt, const struct doubt_facts *facts,
                          const struct remembered_group *row) {
     AUTO(group_release) Redoubt__Group *left = NULL;
@@ -161,7 +167,8 @@ static void note_removal(struct doubt *doubt, const struct doubt_facts *facts,
 
     group = group == NULL && view_left_group(facts->view, row->id, &left) == OK ? left : group;
     if (group != NULL && !group->config->is_deleted &&
-        (group->config->prefix[0] == '\0' || !row->is_confirmed) &&
+        (group->config->prefix[0] == '\0' || !row->is_confirmed ||
+         have_common_region(row->members, facts->refusing)) &&
         !config_is_of_identities(group->config) && group_keeps_name(group->config, doubt->region)) {
         doubt->is_new = true;
         region_list_add(doubt->protected_names, REGION_LIST, doubt->region);

@@ -54,10 +54,10 @@ struct doubt_facts {
     bool can_have_groups;        /* the region shares its identities, and has the level */
     bool went_back;              /* a peer has seen a state that this life of the region lacks */
     bool is_confirmed;           /* every peer that is not paused knows the present life */
-    bool is_refused;             /* a peer's latest answer to a probe was a refusal */
     char peers[REGION_LIST];     /* the peers that are trusted and not paused */
     char confirmed[REGION_LIST]; /* the `peers` that know the present life */
     char removed[REGION_LIST];   /* the regions that were removed or isolated */
+    char refusing[REGION_LIST];  /* the peers whose latest answer to a probe was a refusal */
     char witnesses[REGION_LIST], configured_witnesses[REGION_LIST];
 };
 
