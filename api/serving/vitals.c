@@ -17,6 +17,8 @@ enum {
     TURN_MS = 250,
     NODE_INTERVAL_MS = 1000,
     REGION_INTERVAL_MS = 5000,
+    /* One reading of a peer's clock is enough to notice a later jump of this node's clock. */
+    QUIET_INTERVAL_MS = 4 * 60 * 1000,
     CALL_MS = 1500,
     /* If all clocks jump together, the last readings of the others are out of date. So a node asks
      * again for this long before it believes that its own clock is wrong. */
@@ -52,7 +54,11 @@ struct vitals_checker {
     struct witness witnesses[WITNESSES_MAX];
     uint64_t leader, leader_ms; /* the leader, and since when it has been known */
     uint64_t doubt_ms;          /* since when this node's clock has been outvoted, or 0 */
+    bool needs_peers; /* the region's own nodes are too few to judge a clock, or have no leader */
 };
+
+/* The witnesses with which a clock is compared. */
+enum jury { JURY_ALL, JURY_NODES, JURY_PEERS };
 
 void vitals_handle(struct exchange *exchange, const struct service *service) {
     struct node_status status;
@@ -89,10 +95,23 @@ static void call_done(struct peer_call *call) {
     peer_call_free(call);
 }
 
+/* Returns how far this node's clock is ahead of the witness's, which must have been heard. */
+static int64_t offset_from(const struct witness *witness, uint64_t now_ms) {
+    return world_real_ms(witness->checker->service->world) - (int64_t)now_ms - witness->ahead_ms;
+}
+
+static uint64_t interval_of(const struct witness *witness, uint64_t now_ms) {
+    if (witness->node != 0 || witness->checker->doubt_ms != 0) {
+        return NODE_INTERVAL_MS;
+    }
+    const bool agrees =
+        witness->status == 200 && llabs(offset_from(witness, now_ms)) < LIMIT_CLOCK_OFF_MS;
+
+    return agrees && !witness->checker->needs_peers ? QUIET_INTERVAL_MS : REGION_INTERVAL_MS;
+}
+
 static void call_if_due(struct witness *witness, uint64_t now_ms) {
-    const uint64_t interval_ms = witness->node != 0 || witness->checker->doubt_ms != 0
-                                     ? NODE_INTERVAL_MS
-                                     : REGION_INTERVAL_MS;
+    const uint64_t interval_ms = interval_of(witness, now_ms);
     /* A leader that was unreachable may be back, and clients wait for this node to be ready. */
     const bool is_urgent =
         witness->node != 0 && witness->node == witness->checker->leader && witness->failing_ms != 0;
@@ -143,9 +162,9 @@ static void want_region(void *arg, const struct peer_region *region) {
     }
 }
 
-/* A region of fewer than three nodes cannot outvote a wrong clock, so it also asks its peers.
- * A node without a leader asks them too, because only they can tell it that its site was replaced.
- */
+/* Every node asks the peers, because all clocks of a site can be wrong together. It asks often if
+ * its region has fewer than three nodes, which cannot outvote a wrong clock. A node without a
+ * leader also asks often, because only the peers can tell it that its site was replaced. */
 static void call_witnesses(struct vitals_checker *checker, const struct node_status *status,
                            uint64_t now_ms) {
     const struct service *service = checker->service;
@@ -155,8 +174,7 @@ static void call_witnesses(struct vitals_checker *checker, const struct node_sta
             want(checker, status->members[i].id, service->region);
         }
     }
-    if ((status->n_members < 3 || status->leader == 0) && service->regions != NULL &&
-        service->test == NULL) {
+    if (service->regions != NULL && service->test == NULL) {
         peer_regions_each(service->regions, want_region, checker);
     }
     for (size_t i = 0; i < WITNESSES_MAX; i++) {
@@ -210,20 +228,27 @@ static int compare_offsets(const void *a, const void *b) {
            (*(const int64_t *)a < *(const int64_t *)b);
 }
 
+/* A peer's node that is not ready may be the one with the wrong clock, so it cannot speak against a
+ * whole site. */
+static bool is_in_jury(const struct witness *witness, enum jury jury) {
+    return jury == JURY_ALL ||
+           (witness->node != 0 ? jury == JURY_NODES : jury == JURY_PEERS && witness->status != 503);
+}
+
 /* Returns how far this node's clock is ahead of the others: of the one in the middle, or of the
  * nearer one of two in the middle. Sets *ret_is_outvoted if at least two others, and most of them,
  * agree on that time. If all clocks differ, nobody is outvoted, and the region goes on serving. */
-static int64_t compare_clocks(const struct vitals_checker *checker, uint64_t now_ms,
+static int64_t compare_clocks(const struct vitals_checker *checker, enum jury jury, uint64_t now_ms,
                               bool *ret_is_outvoted) {
-    const int64_t own_ms = world_real_ms(checker->service->world) - (int64_t)now_ms;
     int64_t offsets[WITNESSES_MAX];
     size_t n = 0, agreeing = 0;
 
     for (size_t i = 0; i < WITNESSES_MAX; i++) {
         const struct witness *witness = &checker->witnesses[i];
 
-        if (witness->heard_ms != 0 && now_ms < witness->heard_ms + CLOCK_MEMORY_MS) {
-            offsets[n++] = own_ms - witness->ahead_ms;
+        if (is_in_jury(witness, jury) && witness->heard_ms != 0 &&
+            now_ms < witness->heard_ms + CLOCK_MEMORY_MS) {
+            offsets[n++] = offset_from(witness, now_ms);
         }
     }
     qsort(offsets, n, sizeof(*offsets), compare_offsets);
@@ -250,7 +275,17 @@ static uint64_t turn(void *arg) {
     CHECK(pthread_mutex_lock(&checker->lock) == 0);
     atomic_store(&vitals->misses_leader, misses_leader(checker, &status, now_ms));
     atomic_store(&vitals->is_refused, is_refused(checker));
-    atomic_store(&vitals->clock_offset_ms, compare_clocks(checker, now_ms, &is_outvoted));
+    checker->needs_peers = status.n_members < 3 || status.leader == 0;
+    int64_t offset_ms =
+        compare_clocks(checker, checker->needs_peers ? JURY_ALL : JURY_NODES, now_ms, &is_outvoted);
+    const bool agrees_with_site = !checker->needs_peers && llabs(offset_ms) < LIMIT_CLOCK_OFF_MS;
+
+    if (agrees_with_site) {
+        const int64_t site_ms = compare_clocks(checker, JURY_PEERS, now_ms, &is_outvoted);
+
+        offset_ms = llabs(site_ms) < LIMIT_CLOCK_OFF_MS ? offset_ms : site_ms;
+    }
+    atomic_store(&vitals->clock_offset_ms, offset_ms);
     checker->doubt_ms = !is_outvoted ? 0 : checker->doubt_ms != 0 ? checker->doubt_ms : now_ms;
     is_outvoted = is_outvoted && now_ms - checker->doubt_ms >= DOUBT_MS;
     call_witnesses(checker, &status, now_ms);
@@ -264,7 +299,8 @@ static uint64_t turn(void *arg) {
                   F_STR("detail", "most other nodes disagree with this node's clock. The node is "
                                   "not ready until its clock is corrected"));
     }
-    node_set_unfit(service->node, is_outvoted);
+    /* If the whole site is wrong, no other node would be a better leader. */
+    node_set_unfit(service->node, is_outvoted && !agrees_with_site);
     currency_checker_turn(checker->currency);
     return TURN_MS;
 }

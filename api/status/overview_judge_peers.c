@@ -101,9 +101,28 @@ bool judge_is_out_of_service(const struct overview_region *region) {
                : !region->is_running && region->reached_by[0] == '\0';
 }
 
-static bool has_stale_identities(const struct overview_checks *checks) {
+/* Returns the largest error of a leader's clock. Each such error is reported as a problem. */
+static int64_t largest_clock_error_ms(const struct overview *overview) {
+    int64_t largest_ms = 0;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        for (size_t k = 0; k < overview->regions[i].n_nodes; k++) {
+            const struct overview_node *node = &overview->regions[i].nodes[k];
+            const int64_t off_ms = node->checks.clock_ahead_ms + node->checks.clock_behind_ms;
+
+            largest_ms = node->is_leader && off_ms > largest_ms ? off_ms : largest_ms;
+        }
+    }
+    return largest_ms;
+}
+
+/* The copy's age can be the difference of two regions' clocks. A wrong clock must not lead to the
+ * advice to move the home by force. */
+static bool has_stale_identities(const struct overview *overview,
+                                 const struct overview_checks *checks) {
     return checks->copies_identities &&
-           (checks->identity_age_ms < 0 || checks->identity_age_ms > IDENTITIES_STALE_MS);
+           (checks->identity_age_ms < 0 ||
+            checks->identity_age_ms - IDENTITIES_STALE_MS > largest_clock_error_ms(overview));
 }
 
 /* Status reports do not name the home, so it is inferred: it is the only peer that does not copy
@@ -155,7 +174,7 @@ void judge_explain_effects(struct judge *judge) {
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct overview_region *peer = &overview->regions[i];
         judge_explain_waiting_changes(judge, peer->region, judge->region->region);
-        if (has_stale_identities(&peer->checks) &&
+        if (has_stale_identities(overview, &peer->checks) &&
             judge_find_failed_home(overview, peer) == judge->region) {
             EXPLAIN(judge, " %s cannot update its users, keys and policies from this home region.",
                     peer->region);
@@ -502,7 +521,7 @@ void judge_peers(struct judge *judge) {
     const struct overview_checks *checks = &judge->region->checks;
 
     if (checks->missing_home[0] != '\0' ||
-        (has_stale_identities(checks) &&
+        (has_stale_identities(judge->overview, checks) &&
          judge_find_failed_home(judge->overview, judge->region) == NULL)) {
         report_stale_identities(judge);
     }

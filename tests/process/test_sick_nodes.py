@@ -240,6 +240,27 @@ def test_a_group_leaves_a_region_of_one_node_whose_clock_is_wrong():
         assert ("clock_off", cluster.node_id(EAST)) in problems(cluster, WEST) and cluster.why_not_ready(WEST) is None
 
 
+@pytest.mark.parametrize("minutes", [20, -20])
+def test_the_peers_outvote_a_site_whose_clocks_are_all_wrong(minutes):
+    """The site's three nodes agree with each other. The wrong clock must not pass for a lost home of the identities."""
+    with Cluster(nodes=3) as cluster:
+        clock, site = Clock(cluster.folder), cluster.nodes_of(WEST)
+        others = [node for node in cluster.nodes_of() if node not in site]
+        cluster.start(*site, wait=False, env=clock.environment()).start(*others)
+        groups.create(cluster.wait_idle(), options=("--acks", "majority", "--automatic"))
+        time.sleep(6)  # Each node has now read the clocks of the peers.
+        leader = cluster.wait_leader(WEST)
+        clock.move(minutes * 60)
+        for node in site:
+            wait_unready(cluster, node, "clock")
+        eventually(lambda: problems(cluster, others[0]) == {("clock_off", cluster.node_id(node)) for node in site}, what="the problems")
+        assert all(cluster.why_not_ready(node) is None for node in others) and cluster.wait_leader(WEST) == leader
+        clock.move(0)
+        for node in site:
+            cluster.wait_ready(node)
+        eventually(lambda: problems(cluster, others[0]) == set(), what="the end of the problems")
+
+
 @pytest.mark.parametrize("nodes", [3, 1])
 def test_a_group_goes_on_when_the_syncs_of_its_primary_hang(nodes):
     with Cluster(nodes=nodes) as cluster:

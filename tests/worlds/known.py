@@ -21,7 +21,7 @@ class Known:
 # The first row that fits explains a violation, so the narrower rows come first.
 KNOWN = [
     # Whether a node may serve
-    Known("wrong-clock-passes", "A region of one node that hears fewer than two other places passes its health checks while its clock makes it "
+    Known("wrong-clock-passes", "A region that hears fewer than two other places passes its health checks while its clock makes it "
           "refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
     Known("deleted-key-is-retried", "Without --automatic, a restored member answers a deleted access key with a 503 instead of a final refusal, "

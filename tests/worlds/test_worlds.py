@@ -42,6 +42,11 @@ def test_an_undo_that_reports_success_has_been_done():
     assert any("UNDONE at" in line for line in world(3000196).trace)
 
 
+def test_status_names_the_wrong_clock_of_a_whole_site():
+    result = world(2002058)
+    assert "clock_off" in result.cured and not result.known_faults()
+
+
 @pytest.mark.parametrize("seed", FOUND_SERVING_FAULTS)
 def test_a_fixed_fault_of_serving_stays_away(seed):
     assert world(seed).failures() == []

@@ -300,6 +300,10 @@ static void test_failures_that_the_leader_finds(void **state) {
     FINDS("", checks->copies_identities = true; checks->identity_age_ms = 300000);
     FINDS("identities_stale", checks->copies_identities = true; checks->identity_age_ms = 300001);
     FINDS("identities_stale", checks->copies_identities = true; checks->identity_age_ms = -1);
+    FINDS("clock_off", checks->copies_identities = true; checks->identity_age_ms = 900000;
+          west.nodes[0].checks.clock_behind_ms = 600000);
+    FINDS("clock_off identities_stale", checks->copies_identities = true;
+          checks->identity_age_ms = 900001; region.nodes[0].checks.clock_ahead_ms = 600000);
     FINDS("", fail_key_exchange("eu-west-1", 60000));
     FINDS("key_exchange_failing", fail_key_exchange("eu-west-1", 60001));
     FINDS("key_exchange_failing", fail_key_exchange("ap-south-1", 60001));
