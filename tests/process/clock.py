@@ -39,10 +39,13 @@ def preloaded(path, **more):
     """The environment of a server with a library preloaded.
 
     ThreadSanitizer must come before that library. libfaketime calls glibc's pthread_cond_timedwait() directly, so a sanitizer behind it
-    misses that the wait releases the mutex, and reports races that do not exist. AddressSanitizer works in second place."""
-    asan = os.environ.get("ASAN_OPTIONS", "")
-    return {"LD_PRELOAD": " ".join([*thread_sanitizer(), str(path)]), "ASAN_OPTIONS": (asan + ":" if asan else "") + "verify_asan_link_order=0",
-            **more}
+    misses that the wait releases the mutex, and reports races that do not exist. AddressSanitizer works in second place.
+
+    A sanitizer's allocator reads the clock to return memory to the system. That deadlocks when libfaketime allocates in its first call."""
+    def options(name, *own):
+        return {name: ":".join(filter(None, [os.environ.get(name), "allocator_release_to_os_interval_ms=-1", *own]))}
+    return {"LD_PRELOAD": " ".join([*thread_sanitizer(), str(path)]), **options("ASAN_OPTIONS", "verify_asan_link_order=0"),
+            **options("TSAN_OPTIONS"), **more}
 
 
 class Clock:
