@@ -17,7 +17,7 @@ enum {
     TURN_MS = 250,
     NODE_INTERVAL_MS = 1000,
     REGION_INTERVAL_MS = 5000,
-    /* One reading of a peer's clock is enough to notice a later jump of this node's clock. */
+    /* Readings are stored against the monotonic clock, so even an old one reveals a clock jump. */
     QUIET_INTERVAL_MS = 4 * 60 * 1000,
     CALL_MS = 1500,
     /* If all clocks jump together, the last readings of the others are out of date. So a node asks
@@ -57,7 +57,7 @@ struct vitals_checker {
     bool needs_peers; /* the region's own nodes are too few to judge a clock, or have no leader */
 };
 
-/* The witnesses with which a clock is compared. */
+/* Selects the clocks to compare with: all, those of this region's nodes, or those of its peers. */
 enum jury { JURY_ALL, JURY_NODES, JURY_PEERS };
 
 void vitals_handle(struct exchange *exchange, const struct service *service) {
@@ -95,7 +95,7 @@ static void call_done(struct peer_call *call) {
     peer_call_free(call);
 }
 
-/* Returns how far this node's clock is ahead of the witness's, which must have been heard. */
+/* Returns how far this node's clock is ahead of the witness's. The witness must have answered. */
 static int64_t offset_from(const struct witness *witness, uint64_t now_ms) {
     return world_real_ms(witness->checker->service->world) - (int64_t)now_ms - witness->ahead_ms;
 }
@@ -162,9 +162,9 @@ static void want_region(void *arg, const struct peer_region *region) {
     }
 }
 
-/* Every node asks the peers, because all clocks of a site can be wrong together. It asks often if
- * its region has fewer than three nodes, which cannot outvote a wrong clock. A node without a
- * leader also asks often, because only the peers can tell it that its site was replaced. */
+/* Asks the other nodes and the peer regions for their time. The peers are needed because all clocks
+ * of a region can be wrong together, and because only they can tell a node without a leader that
+ * its site was replaced. interval_of decides how often each one is asked. */
 static void call_witnesses(struct vitals_checker *checker, const struct node_status *status,
                            uint64_t now_ms) {
     const struct service *service = checker->service;
@@ -228,8 +228,8 @@ static int compare_offsets(const void *a, const void *b) {
            (*(const int64_t *)a < *(const int64_t *)b);
 }
 
-/* A peer's node that is not ready may be the one with the wrong clock, so it cannot speak against a
- * whole site. */
+/* JURY_PEERS leaves out a peer whose node answered 503 (not ready), because that node's own clock
+ * may be the wrong one. */
 static bool is_in_jury(const struct witness *witness, enum jury jury) {
     return jury == JURY_ALL ||
            (witness->node != 0 ? jury == JURY_NODES : jury == JURY_PEERS && witness->status != 503);
@@ -299,7 +299,7 @@ static uint64_t turn(void *arg) {
                   F_STR("detail", "most other nodes disagree with this node's clock. The node is "
                                   "not ready until its clock is corrected"));
     }
-    /* If the whole site is wrong, no other node would be a better leader. */
+    /* A leader hands over only if the other nodes of its region have a better clock. */
     node_set_unfit(service->node, is_outvoted && !agrees_with_site);
     currency_checker_turn(checker->currency);
     return TURN_MS;

@@ -101,7 +101,7 @@ bool judge_is_out_of_service(const struct overview_region *region) {
                : !region->is_running && region->reached_by[0] == '\0';
 }
 
-/* Returns the largest error of a leader's clock. Each such error is reported as a problem. */
+/* Returns the largest clock offset of any region's leader. Status reports each as clock_off. */
 static int64_t largest_clock_error_ms(const struct overview *overview) {
     int64_t largest_ms = 0;
 
@@ -116,8 +116,8 @@ static int64_t largest_clock_error_ms(const struct overview *overview) {
     return largest_ms;
 }
 
-/* The copy's age can be the difference of two regions' clocks. A wrong clock must not lead to the
- * advice to move the home by force. */
+/* The age of a region's copy of the identities depends on wall clocks, so a wrong clock inflates
+ * it. The offset is subtracted, or status would advise `move-home --force` for a healthy home. */
 static bool has_stale_identities(const struct overview *overview,
                                  const struct overview_checks *checks) {
     return checks->copies_identities &&

@@ -29,7 +29,7 @@ interface Controlled {
   onValue: (value: string) => void;
 }
 
-// The attributes are a union with one member for each type of input. A plain Omit would keep only what the members share.
+// InputHTMLAttributes is a union type. This applies Omit to each member, because Omit on the whole union drops attributes such as `list`.
 type Uncontrolled<Attributes> = Attributes extends unknown ? Omit<Attributes, "value" | "label"> : never;
 type InputProps = Uncontrolled<InputHTMLAttributes>;
 
@@ -56,7 +56,7 @@ export function SelectField({ label, hint, problem, value, onValue, options }: L
 
 /** A field for toolbars. Its label is also its placeholder. */
 export function SearchField({ label, value, onValue, ...rest }: { label: string } & Controlled & InputProps) {
-  // Preact's types allow the role of a combo box only on a text input. Browsers allow it on a search input too.
+  // The cast is needed because Preact's types refuse role="combobox" on type="search", which the quick search uses.
   const attributes = { type: "search", ...rest } as InputHTMLAttributes;
   return (
     <div class="search-field">
