@@ -41,6 +41,13 @@ enum errc kms_refuse(struct op_context *context, enum errc code, const Redoubt__
     return arn != NULL ? err_set(context->err, code, "%s %s", arn, what) : op_no_memory(context);
 }
 
+enum errc kms_refuse_joining(struct err *err, const char *region, const char *group) {
+    return err_set(err, ERR_NOT_PRIMARY,
+                   "The multi-Region key of %s is joining the failover group %s. Try again. If "
+                   "`redoubt protect` was interrupted, run it again.",
+                   region, group);
+}
+
 static bool begins_with(const char *text, const char *start) {
     return strncmp(text, start, strlen(start)) == 0;
 }
@@ -177,11 +184,7 @@ static enum errc take_related(struct op_context *context, Redoubt__Key **key) {
                             group_find_member(group->config, region) != NULL;
 
     *key = NULL;
-    return is_awaited ? err_set(context->err, ERR_NOT_PRIMARY,
-                                "The multi-Region key of %s is joining the failover group %s. Try "
-                                "again. If `redoubt protect` was interrupted, run it again.",
-                                region, group->config->name)
-                      : OK;
+    return is_awaited ? kms_refuse_joining(context->err, region, group->config->name) : OK;
 }
 
 enum errc kms_read_key(struct op_context *context, const char *key_id, Redoubt__Key **ret) {

@@ -52,6 +52,8 @@ const char *kms_alias_arn(struct op_context *context, const char *alias);
 /* Fails with `code`. The message is the key's ARN followed by `what`, such as "is disabled." */
 MUSTCHECK enum errc kms_refuse(struct op_context *context, enum errc code, const Redoubt__Key *key,
                                const char *what);
+/* Fails with ERR_NOT_PRIMARY, because the multi-Region key of `region` is not in the group yet. */
+MUSTCHECK enum errc kms_refuse_joining(struct err *err, const char *region, const char *group);
 /* Returns the key's policy, or the default policy if none was set. */
 const char *kms_policy(struct op_context *context, const Redoubt__Key *key);
 /* Describes a key of context->account for policy evaluation. Check arena->failed afterwards. */

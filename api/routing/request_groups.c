@@ -6,6 +6,7 @@
 #include "api/response.h"
 #include "api/routing/request_coverage.h"
 #include "api/routing/request_current.h"
+#include "api/routing/request_kms.h"
 #include "api/routing/request_majority.h"
 #include "api/routing/request_member.h"
 #include "api/serving/currency.h"
@@ -236,7 +237,9 @@ enum step_result request_await_primary(struct request *request) {
     }
     if (request_is_for_primary(request) || mono_ms(request) >= request->primary_until_ms ||
         !exchange_is_connected(request->waiter.exchange)) {
-        return request_fail(request, ERR_NOT_PRIMARY);
+        return request_fail(request, request->op->service == AWS_KMS
+                                         ? request_kms_refuse_late(request)
+                                         : ERR_NOT_PRIMARY);
     }
     request->search_until_ms = 0;
     request->is_confirmed = false;

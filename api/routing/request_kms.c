@@ -1,5 +1,6 @@
 #include "api/routing/request_kms.h"
 
+#include "api/access/kms_key.h"
 #include "api/kms/op_kms_grants.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
@@ -82,11 +83,14 @@ static bool is_still_regional(const Redoubt__Group *group, const struct alias_ta
              alias_targets_find(targets, region) == NULL));
 }
 
+static const char *signing_region(const struct request *request) {
+    return request->signed_region != NULL ? request->signed_region : request->service->region;
+}
+
 static enum errc find_kind(const struct request *request, const struct view *view,
                            const Redoubt__Group *group, const struct named_key *named,
                            struct kms_subject *ret) {
-    const char *region =
-        request->signed_region != NULL ? request->signed_region : request->service->region;
+    const char *region = signing_region(request);
     AUTO(key_release) Redoubt__Key *key = NULL;
     struct alias_targets targets;
     enum errc code = view_alias_targets(view, named->account, named->name, &targets);
@@ -110,6 +114,7 @@ static enum errc find_kind(const struct request *request, const struct view *vie
         ret->kind = SUBJECT_UNKNOWN;
     } else {
         ret->kind = SUBJECT_OWNED;
+        ret->is_joining = key_awaits_part(key, region) || group_lacks_key(group, key, region);
     }
     return OK;
 }
@@ -170,6 +175,20 @@ enum errc request_kms_subject(const struct request *request, const struct view *
         ret->item = key_item_of_grant(first.name, grant_id);
     }
     return code;
+}
+
+enum errc request_kms_refuse_late(struct request *request) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    struct kms_subject subject = {.kind = SUBJECT_REGIONAL};
+    struct view *view = view_new(request->service->engine);
+    const bool is_joining = view != NULL && view_groups(view, &groups) == OK &&
+                            request_kms_subject(request, view, groups, &subject) == OK &&
+                            subject.is_joining && !subject.is_foreign_alias;
+
+    view_free(view);
+    return is_joining ? kms_refuse_joining(&request->err, signing_region(request),
+                                           subject.group->config->name)
+                      : ERR_NOT_PRIMARY;
 }
 
 /* A key that this region does not know may be a regional key of the signing region. Only a former

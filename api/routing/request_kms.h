@@ -18,11 +18,15 @@ struct kms_subject {
     Redoubt__Group *group;     /* borrowed from the groups; NULL for SUBJECT_REGIONAL */
     struct key_item_name item; /* the item that the request reads or changes; "" for a list */
     bool is_foreign_alias;     /* the caller must not learn whether this alias exists */
+    bool is_joining;           /* the group has the key, but lacks the signing region's part */
 };
 
 /* `groups` may be NULL. */
 MUSTCHECK enum errc request_kms_subject(const struct request *request, const struct view *view,
                                         const Redoubt__Groups *groups, struct kms_subject *ret);
+/* Returns ERR_NOT_PRIMARY for a request that has waited for the primary in vain. The message names
+ * an unfinished `redoubt protect` if that is why the primary cannot serve the key. */
+MUSTCHECK enum errc request_kms_refuse_late(struct request *request);
 
 /* These functions do for KMS what their namesakes in request_coverage.h do for secrets. */
 MUSTCHECK enum errc request_kms_coverage(const struct request *request, const struct view *view,

@@ -345,7 +345,9 @@ static void print_update(struct cli *cli, json_t *answer) {
               member_text(answer, "group"), member_text(cli->request, "prefix"));
     }
     if (arg_given(cli, "add-key")) {
-        cli_sentence(cli, "Added the KMS keys to the group {group}, with their aliases and grants.",
+        cli_sentence(cli,
+                     "Added the KMS keys of {primary} to the group {group}, with their aliases and "
+                     "grants.",
                      answer);
     } else if (has_keys(cli)) {
         print(stdout, "New KMS keys of the account %s.\n",

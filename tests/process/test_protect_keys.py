@@ -203,6 +203,23 @@ def test_related_keys_are_destroyed_one_after_the_other(cluster):
         assert all(key not in str(kms(cluster, region).list_keys()["Keys"]) for region in REGIONS)
 
 
+def test_a_key_that_has_not_joined_yet_names_the_cure(cluster):
+    key = new_key(cluster, EAST, MultiRegion=True)
+    replicate(cluster, key, WEST)
+    for step in json.loads(groups.run(cluster.wait_idle(), EAST, "protect", "--dry-run", "--json").stdout)["steps"][:2]:
+        assert groups.run(cluster, EAST, *step).returncode == 0
+    groups.wait_settled(cluster, EAST, "all")
+    assert f"keys of {EAST} to the group" in groups.run(cluster, WEST, "failover-group", "update", "all", "--add-key", key).stdout
+    for via in REGIONS:
+        client = cluster.client(WEST, via=via, service="kms", retries=0)
+        assert client.decrypt(CiphertextBlob=client.encrypt(KeyId=key, Plaintext=b"hush")["CiphertextBlob"])["Plaintext"] == b"hush"
+        with pytest.raises(client.exceptions.ClientError, match=f"key of {WEST} is joining .* `redoubt protect` was interrupted, run it again"):
+            client.disable_key(KeyId=key)
+    protected(cluster)
+    kms(cluster, WEST).disable_key(KeyId=key)
+    assert [describe(cluster, region, key)["KeyState"] for region in (EAST, WEST)] == ["Enabled", "Disabled"]
+
+
 @pytest.mark.parametrize("n_steps", [1, 2, 3, 4, 7, 8, 9])
 def test_a_site_is_lost_for_good_between_two_steps(cluster, n_steps):
     key = new_key(cluster, EAST, MultiRegion=True)
