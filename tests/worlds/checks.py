@@ -177,6 +177,7 @@ def check_serving(world, node):
             region = world.deployment.region_of(node)
             present = {"passes-current": balancer.passes(node, "/readyz?current"), "unanswered": answer.is_unavailable,
                        "former-site": region in world.lost, "damaged-site": region in world.nemesis.damaged,
+                       "hears-most-sites": world.nemesis.last_change < began and world.nemesis.hears_most_sites(region),
                        **{f"own-{fault.kind}": True for fault in faults + world.nemesis.active if node in fault.nodes}}
             world.report("serves", f"{node} passes /readyz, but has failed every read for {READY_SECONDS} s: {answer}",
                          [word for word, is_true in present.items() if is_true])

@@ -67,6 +67,14 @@ class Health:
         others = {node for other in self.working_regions() if other != region for node in deployment.nodes_of(other)} - self.impaired_nodes()
         return any(cuts.isdisjoint({pair, pair[::-1]}) for pair in itertools.product(deployment.nodes_of(region), others))
 
+    def hears_most_sites(self, region):
+        """Returns true if at least two other places, and most of them, are healthy and have no cut link to the region."""
+        deployment, impaired, cuts = self.deployment, self.impaired_nodes(), self.cuts()
+        others = [other for other in deployment.voters if other != region]
+        heard = [other for other in others if impaired.isdisjoint(deployment.nodes_of(other))
+                 and not any({region, other} == set(map(deployment.region_of, cut)) for cut in cuts)]
+        return len(heard) >= 2 and 2 * len(heard) > len(others)
+
     def cuts(self):
         return {cut for fault in self.active for cut in fault.cuts}
 

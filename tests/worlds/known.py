@@ -23,7 +23,7 @@ KNOWN = [
     # Whether a node may serve
     Known("wrong-clock-passes", "A region that hears fewer than two other places passes its health checks while its clock makes it "
           "refuse every signature.",
-          "serves", "own-wrong_start|own-clock unanswered", (1000058, 1000130)),
+          "serves", "own-wrong_start|own-clock unanswered !hears-most-sites", (1000058, 1000130)),
     Known("deleted-key-is-retried", "Without --automatic, a restored member answers a deleted access key with a 503 instead of a final refusal, "
           "for as long as the home of the identities is away. The home must be lost before any member has polled for the deletion's record.",
           "identity-kept", "!automatic snapshot|restore|rebuild impaired unanswered refusal-promised", (50120,)),
