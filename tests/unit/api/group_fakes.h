@@ -54,6 +54,9 @@ enum errc request_kms_group_of_write(struct request *request, const struct view 
 enum errc request_kms_check_read(struct request *request, const struct view *view) {
     return OK;
 }
+enum errc request_kms_refuse_late(struct request *request) {
+    return ERR_NOT_PRIMARY;
+}
 
 enum errc view_groups(const struct view *view, Redoubt__Groups **ret) {
     *ret = fake_groups.groups;
