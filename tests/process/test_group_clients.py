@@ -211,6 +211,24 @@ def test_a_signing_region_that_is_behind_revives_no_credentials():
 
 
 @pytest.mark.only_simulated
+def test_a_deleted_key_is_refused_although_the_home_is_lost_at_once():
+    """The members have applied the deletion, but have not polled for its record. They doubt only the keys that they have never had."""
+    with deployment(options=(), has_faults=False) as cluster:
+        key = create_user(cluster, "deleted", {"Effect": "Allow", "Action": "*", "Resource": "*"})
+        time.sleep(2)
+        cluster.client(EAST, service="iam").delete_access_key(UserName="deleted", AccessKeyId=key["AccessKeyId"])
+        time.sleep(0.1)
+        cluster.kill(EAST)
+        cluster.kill(EUROPE)
+        cluster.start(EUROPE)  # a restart skips revisions
+        time.sleep(15)
+        unknown = key | {"AccessKeyId": "AKIA" + "A" * 16}
+        for region, via in itertools.product((EAST, WEST), (WEST, EUROPE)):
+            assert code_of(client_of(cluster, key, region, via).list_secrets) == "UnrecognizedClientException"
+        assert code_of(client_of(cluster, unknown, WEST, WEST).list_secrets) == "ServiceUnavailable"
+
+
+@pytest.mark.only_simulated
 def test_a_member_that_is_behind_asks_the_signing_region_about_new_credentials():
     with deployment(has_faults=False) as cluster:
         simulator.set_disk(cluster.simulated_host(EUROPE), math.inf)

@@ -24,9 +24,6 @@ KNOWN = [
     Known("wrong-clock-passes", "A region that hears fewer than two other places passes its health checks while its clock makes it "
           "refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered !hears-most-sites", (1000058, 1000130)),
-    Known("deleted-key-is-retried", "Without --automatic, a member answers a deleted access key with a 503 instead of a final refusal, "
-          "for as long as the home of the identities is away. The home must be lost before any member has polled for the deletion's record.",
-          "identity-kept", "!automatic snapshot|restore|rebuild impaired unanswered refusal-promised deleted-key credentials-unchecked", (50120,)),
     Known("restored-member-denies-a-secret", "A restored member that reaches no other member passes /readyz, and answers NotFound for a secret "
           "that was created after its backup.",
           "serves", "restore damaged-site own-isolate !unanswered !passes-current !former-site", (82913,)),
