@@ -446,46 +446,12 @@ enum errc signer_find(const struct signers *signers, const struct sigv4_claim *c
     return code;
 }
 
-struct deletion_search {
-    const char *name;
-    bool is_found;
-};
-
-static bool match_deletion(void *arg, uint64_t revision, const char *name) {
-    struct deletion_search *search = arg;
-
-    (void)revision;
-    search->is_found = strcmp(name, search->name) == 0;
-    return !search->is_found;
-}
-
-/* The directory keeps the last LIMIT_DIRECTORY_DELETIONS deletions. */
-static bool has_applied_deletion(const struct view *view, const char *name) {
-    struct deletion_search search = {.name = name};
-    Redoubt__Directory *directory = NULL;
-
-    if (view_directory(view, &directory) != OK || directory == NULL) {
-        return false;
-    }
-    const enum errc code =
-        view_each_directory_change(view, directory->forgotten, true, match_deletion, &search);
-
-    redoubt__directory__free_unpacked(directory, NULL);
-    return code == OK && search.is_found;
-}
-
-/* A key's record decides, because it also tells of a deletion that was undone. The record travels
- * separately from the deletion, and does not arrive if the home is lost in between. */
-static bool is_deleted(const struct view *view, const char *access_key_id, const char *name) {
+static bool is_deleted(const struct view *view, const char *access_key_id) {
     Redoubt__Deactivations *all = NULL;
-
-    if (view_deactivations(view, &all) != OK) {
-        return false;
-    }
-    const Redoubt__Deactivation *record = deactivation_find(all, access_key_id);
-    const bool is_so = record != NULL && (record->is_deleted || record->deletion > 0)
-                           ? record->is_deleted
-                           : has_applied_deletion(view, name);
+    const Redoubt__Deactivation *record = view_deactivations(view, &all) == OK && all != NULL
+                                              ? deactivation_find(all, access_key_id)
+                                              : NULL;
+    const bool is_so = record != NULL && record->is_deleted;
 
     redoubt__deactivations__free_unpacked(all, NULL);
     return is_so;
@@ -499,10 +465,50 @@ bool signer_is_revoked(struct engine *engine, const char *access_key_id) {
 
     if (view != NULL && directory_name(&name, DIRECTORY_ACCESS_KEY, "", access_key_id) &&
         view_directory_entry(view, name.text, &entry) == OK) {
-        is_revoked =
-            entry != NULL ? !entry->access_key->active : is_deleted(view, access_key_id, name.text);
+        is_revoked = entry != NULL ? !entry->access_key->active : is_deleted(view, access_key_id);
     }
     redoubt__directory_entry__free_unpacked(entry, NULL);
     view_free(view);
     return is_revoked;
+}
+
+struct deletion_search {
+    struct directory_name name;
+    bool is_found;
+};
+
+static bool match_deletion(void *arg, uint64_t revision, const char *name) {
+    struct deletion_search *search = arg;
+
+    (void)revision;
+    search->is_found = strcmp(name, search->name.text) == 0;
+    return !search->is_found;
+}
+
+static bool lacks_record_of_deletion(const struct view *view, const char *access_key_id) {
+    Redoubt__Deactivations *all = NULL;
+
+    if (view_deactivations(view, &all) != OK) {
+        return false;
+    }
+    const Redoubt__Deactivation *record = deactivation_find(all, access_key_id);
+    const bool lacks = record == NULL || record->deletion == 0;
+
+    redoubt__deactivations__free_unpacked(all, NULL);
+    return lacks;
+}
+
+bool signer_was_deleted_without_record(struct engine *engine, const char *access_key_id) {
+    struct deletion_search search = {.is_found = false};
+    Redoubt__Directory *directory = NULL;
+    struct view *view = view_new(engine);
+    const bool is_read =
+        view != NULL && directory_name(&search.name, DIRECTORY_ACCESS_KEY, "", access_key_id) &&
+        lacks_record_of_deletion(view, access_key_id) && view_directory(view, &directory) == OK &&
+        directory != NULL &&
+        view_each_directory_change(view, directory->forgotten, true, match_deletion, &search) == OK;
+
+    redoubt__directory__free_unpacked(directory, NULL);
+    view_free(view);
+    return is_read && search.is_found;
 }

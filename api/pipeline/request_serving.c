@@ -78,6 +78,12 @@ static const struct obstacle *find_doubt(const struct service *service) {
     return serving_verdict(service, &status, MISSES_WRITES);
 }
 
+/* Anybody can send an unknown key, so only a node with a doubt pays for the search. */
+bool request_has_deleted_key(const struct request *request, const char *access_key_id) {
+    return find_doubt(request->service) != NULL &&
+           signer_was_deleted_without_record(request->service->engine, access_key_id);
+}
+
 enum step_result request_refuse_caller(struct request *request, enum errc code,
                                        const char *access_key_id) {
     const struct service *service = request->service;

@@ -490,6 +490,9 @@ enum errc signer_find(const struct signers *signers, const struct sigv4_claim *c
     *ret = caller;
     return OK;
 }
+bool signer_was_deleted_without_record(struct engine *engine, const char *access_key_id) {
+    return false;
+}
 bool signer_is_revoked(struct engine *engine, const char *access_key_id) {
     return false;
 }
