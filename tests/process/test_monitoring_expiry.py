@@ -3,7 +3,6 @@ import json
 import os
 import pathlib
 import re
-import shlex
 import subprocess
 import sys
 import time
@@ -67,16 +66,19 @@ def samples(file, metric):
     return {name: int(value) for name, value in re.findall(rf'(?m)^secret_expiry_{metric}{{.*,secret="(.*)"}} (\S+)$', file.read_text())}
 
 
-def test_the_page(cluster, lister, tmp_path):
+def test_the_page(cluster, tmp_path):
+    """cron gives its command a shell, and no variable but PATH."""
     section = (ROOT / "docs/monitoring.md").read_text().split("\n## Secrets that expire\n")[1].split("\n## ")[0]
-    (tag, script), = page.blocks(section)
+    commands, (cron_line,) = page.blocks(section)
     cluster.client(REGION).create_secret(Name="app/db", SecretString="s1")
     page.put_aws_cli(tmp_path)
-    subprocess.run([tmp_path / "bin" / "aws", *shlex.split(tag)[1:]], env=cluster.environment(), check=True, timeout=120)
-    python, path, file = script.replace("/var/lib/prometheus/node-exporter", str(tmp_path)).split()
-    assert (python, ROOT / path) == ("python3", SCRIPT)
-    run(lister, file)
-    assert samples(pathlib.Path(file), "timestamp_seconds")["app/db"] == END_OF_JANUARY
+    path = f"{tmp_path}/bin:{cluster.folder}/bin:/usr/bin:/bin"
+    subprocess.run(["sh", "-ec", "\n".join(commands)], env=cluster.environment() | {"PATH": path}, cwd=tmp_path, check=True, timeout=120)
+    job = cron_line.removeprefix("0 * * * * root ")
+    for there, here in (("/etc", tmp_path), ("/usr/share/doc/redoubt", ROOT), ("/var/lib/prometheus/node-exporter", tmp_path)):
+        job = job.replace(f" {there}/", f" {here}/")
+    subprocess.run(["sh", "-c", job], env={"PATH": path}, check=True, timeout=120)
+    assert samples(tmp_path / "secrets.prom", "timestamp_seconds")["app/db"] == END_OF_JANUARY
 
 
 def test_dates_and_bad_dates(cluster, lister, tmp_path):

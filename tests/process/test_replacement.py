@@ -9,7 +9,9 @@ import time
 import pytest
 
 import cures
+import page
 from cluster import BINARY, eventually
+from manual import sections
 from test_setup import ASIA, EAST, ENVIRONMENT, EUROPE, WEST, client, exported, some_machines  # noqa: F401
 
 INVITATION = re.compile(r"redoubt1-[^\s']+")
@@ -214,6 +216,18 @@ def test_one_surviving_site_is_protected_again_in_six_commands(machines, survivo
     burn(left)
     site = next(machine for machine in machines[3:5] if (machine.folder / "api.crt").exists())
     client(env, host=site.host).put_secret_value(SecretId="app/db", SecretString="later")
+
+
+def test_the_page_for_the_last_site(machines):
+    east, west, europe = machines[:3]
+    env = deploy(east, west, europe)
+    time.sleep(1)
+    burn(east, europe)
+    (command,), = page.blocks(sections("disasters.md")["Only one site is left"])
+    west.run(*command.removeprefix("sudo redoubt ").split())
+    assert client(env, host=west.host).get_secret_value(SecretId="app/db")["SecretString"] == "first"
+    client(env, host=west.host).put_secret_value(SecretId="app/db", SecretString="alone")
+    client(env, host=west.host, service="iam").create_user(UserName="later")
 
 
 def test_a_site_and_the_witness_are_replaced_under_other_names(machines):

@@ -191,6 +191,7 @@ def test_nothing_from_the_copy_works_afterwards(machines, has_witness):
         owner.follow_status("rekey_unfinished")
         owner.trust()
         owner.save_files()
+        assert [machine for machine in owner.regions if (machine.folder / "ca.key").exists()] == [m for m in owner.regions if m is not owner.east3]
         owner.follow_status("root_key_exposed", "credentials_exposed", "access_keys_exposed", "secrets_exposed", "secrets_exposed")
     assert owner.open_findings() == []
     assert [name for name, works in thief.attempts().items() if works] == []
