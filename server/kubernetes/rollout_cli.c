@@ -14,6 +14,7 @@
 #include "server/node/kubernetes_api.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { PODS_MAX = 5, POLL_MS = 500, WAIT_MS = 30 * 60 * 1000, SET_NAME = 64 };
@@ -201,13 +202,18 @@ static bool waits(const struct rollout *self, enum errc code, const struct err *
         (code) = (check);                                                                          \
     } while (waits(self, code, err))
 
-static enum errc roll(const struct rollout *self, const char *name, bool is_forced,
+/* A Job and a hook run this command at the same time. If the other one has removed the partition,
+ * this one still waits for the restart, so that Helm does not return before the last region. */
+static enum errc roll(const struct rollout *self, const char *name, bool was_held, bool is_forced,
                       struct err *err) {
     AUTO(set_fini) struct set set = {.object = NULL};
     enum errc code;
 
     AWAIT(self, code, check_set(name, is_observed, &set, err), err);
     if (code != OK || !is_held(&set)) {
+        if (code == OK && was_held) {
+            AWAIT(self, code, check_set(name, is_settled, &set, err), err);
+        }
         return code;
     }
     const bool restarts = is_outdated(&set);
@@ -223,6 +229,14 @@ static enum errc roll(const struct rollout *self, const char *name, bool is_forc
     return code;
 }
 
+/* A failure is left to roll(), which reads the StatefulSet again. */
+static bool is_held_now(const char *name) {
+    AUTO(set_fini) struct set set = {.object = NULL};
+    struct err ignored = {.code = OK};
+
+    return read_set(name, &set, &ignored) == OK && is_held(&set);
+}
+
 static enum errc run_roll(struct cli *cli, struct err *err) {
     struct rollout self = {.release = arg_text(cli, "release"),
                            .until_ms = world_mono_ms(world_system()) + WAIT_MS};
@@ -231,9 +245,18 @@ static enum errc run_roll(struct cli *cli, struct err *err) {
     (void)cancel_on_signals();
     cancel_within(0);
     self.sets = arg_words(cli, "set", &self.n_sets);
-    for (size_t i = 0; code == OK && i < self.n_sets; i++) {
-        code = roll(&self, self.sets[i], arg_on(cli, "force"), err);
+    bool *was_held = calloc(self.n_sets + 1, sizeof(*was_held));
+
+    if (was_held == NULL) {
+        return err_default(err, ERR_NO_MEMORY);
     }
+    for (size_t i = 0; i < self.n_sets; i++) {
+        was_held[i] = is_held_now(self.sets[i]);
+    }
+    for (size_t i = 0; code == OK && i < self.n_sets; i++) {
+        code = roll(&self, self.sets[i], was_held[i], arg_on(cli, "force"), err);
+    }
+    free(was_held);
     if (code == OK && arg_on(cli, "wait")) {
         AWAIT(&self, code, check_others(&self, NULL, err), err);
     }
