@@ -77,7 +77,9 @@ def test_the_page(cluster, tmp_path):
     job = cron_line.removeprefix("0 * * * * root ")
     for there, here in (("/etc", tmp_path), ("/usr/share/doc/redoubt", ROOT), ("/var/lib/prometheus/node-exporter", tmp_path)):
         job = job.replace(f" {there}/", f" {here}/")
-    subprocess.run(["sh", "-c", job], env={"PATH": path}, check=True, timeout=120)
+    done = subprocess.run(["sh", "-c", job], env={"PATH": path}, text=True, capture_output=True, timeout=120, umask=0o077)
+    assert (done.returncode, done.stdout) == (0, "") and "Traceback" not in done.stderr, done.stderr
+    assert f" python3 {SCRIPT} " in job
     assert samples(tmp_path / "secrets.prom", "timestamp_seconds")["app/db"] == END_OF_JANUARY
 
 
