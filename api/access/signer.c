@@ -446,15 +446,24 @@ enum errc signer_find(const struct signers *signers, const struct sigv4_claim *c
     return code;
 }
 
-static bool is_deleted(const struct view *view, const char *access_key_id) {
+/* The region's list of deactivations gives a key one of these states. */
+enum recorded_deletion { RECORD_UNREADABLE, NO_DELETION, DELETION_STANDS, DELETION_UNDONE };
+
+static enum recorded_deletion find_recorded_deletion(const struct view *view,
+                                                     const char *access_key_id) {
     Redoubt__Deactivations *all = NULL;
-    const Redoubt__Deactivation *record = view_deactivations(view, &all) == OK && all != NULL
-                                              ? deactivation_find(all, access_key_id)
-                                              : NULL;
-    const bool is_so = record != NULL && record->is_deleted;
+
+    if (view_deactivations(view, &all) != OK) {
+        return RECORD_UNREADABLE;
+    }
+    const Redoubt__Deactivation *record = deactivation_find(all, access_key_id);
+    const enum recorded_deletion found = record == NULL          ? NO_DELETION
+                                         : record->is_deleted    ? DELETION_STANDS
+                                         : record->deletion != 0 ? DELETION_UNDONE
+                                                                 : NO_DELETION;
 
     redoubt__deactivations__free_unpacked(all, NULL);
-    return is_so;
+    return found;
 }
 
 bool signer_is_revoked(struct engine *engine, const char *access_key_id) {
@@ -465,7 +474,8 @@ bool signer_is_revoked(struct engine *engine, const char *access_key_id) {
 
     if (view != NULL && directory_name(&name, DIRECTORY_ACCESS_KEY, "", access_key_id) &&
         view_directory_entry(view, name.text, &entry) == OK) {
-        is_revoked = entry != NULL ? !entry->access_key->active : is_deleted(view, access_key_id);
+        is_revoked = entry != NULL ? !entry->access_key->active
+                                   : find_recorded_deletion(view, access_key_id) == DELETION_STANDS;
     }
     redoubt__directory_entry__free_unpacked(entry, NULL);
     view_free(view);
@@ -485,27 +495,14 @@ static bool match_deletion(void *arg, uint64_t revision, const char *name) {
     return !search->is_found;
 }
 
-static bool lacks_record_of_deletion(const struct view *view, const char *access_key_id) {
-    Redoubt__Deactivations *all = NULL;
-
-    if (view_deactivations(view, &all) != OK) {
-        return false;
-    }
-    const Redoubt__Deactivation *record = deactivation_find(all, access_key_id);
-    const bool lacks = record == NULL || record->deletion == 0;
-
-    redoubt__deactivations__free_unpacked(all, NULL);
-    return lacks;
-}
-
 bool signer_was_deleted_without_record(struct engine *engine, const char *access_key_id) {
     struct deletion_search search = {.is_found = false};
     Redoubt__Directory *directory = NULL;
     struct view *view = view_new(engine);
     const bool is_read =
         view != NULL && directory_name(&search.name, DIRECTORY_ACCESS_KEY, "", access_key_id) &&
-        lacks_record_of_deletion(view, access_key_id) && view_directory(view, &directory) == OK &&
-        directory != NULL &&
+        find_recorded_deletion(view, access_key_id) == NO_DELETION &&
+        view_directory(view, &directory) == OK && directory != NULL &&
         view_each_directory_change(view, directory->forgotten, true, match_deletion, &search) == OK;
 
     redoubt__directory__free_unpacked(directory, NULL);

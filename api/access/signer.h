@@ -47,10 +47,10 @@ MUSTCHECK enum errc signer_may_differ(const struct view *view, const struct call
 /* Returns true if this region knows that the permanent access key has been deactivated or deleted.
  * It returns false for a key that may not have arrived yet, and if the store cannot be read. */
 bool signer_is_revoked(struct engine *engine, const char *access_key_id);
-/* Returns true if this region has applied a deletion of the key, but has no record of one. The
- * record travels separately, and does not arrive if the home is lost in between. A key that has a
- * record is left to signer_is_revoked(), because only the record tells of an undone deletion.
- * The call reads up to LIMIT_DIRECTORY_DELETIONS rows. */
+/* Returns true if this region has applied a deletion of the key, but its list of deactivations has
+ * no record of that deletion. The list travels separately, and does not arrive if the home is lost
+ * in between. A recorded deletion is left to signer_is_revoked(), because only the list shows
+ * whether it was undone. The call reads up to LIMIT_DIRECTORY_DELETIONS rows. */
 bool signer_was_deleted_without_record(struct engine *engine, const char *access_key_id);
 
 #endif

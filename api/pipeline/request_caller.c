@@ -149,7 +149,7 @@ static enum step_result admit_signed(struct request *request, const struct sigv4
     if (code == OK && request->caller->revision != 0 && lacks_identities(request)) {
         return request_refuse_caller(request, ERR_UNRECOGNIZED_CLIENT, NULL);
     }
-    if (code == ERR_UNRECOGNIZED_CLIENT && request_has_deleted_key(request, claim->access_key_id)) {
+    if (code == ERR_UNRECOGNIZED_CLIENT && request_has_deleted_key(request, claim)) {
         return request_fail(request, code);
     }
     if (request->signed_region != NULL) {

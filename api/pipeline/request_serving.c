@@ -78,10 +78,11 @@ static const struct obstacle *find_doubt(const struct service *service) {
     return serving_verdict(service, &status, MISSES_WRITES);
 }
 
-/* Anybody can send an unknown key, so only a node with a doubt pays for the search. */
-bool request_has_deleted_key(const struct request *request, const char *access_key_id) {
-    return find_doubt(request->service) != NULL &&
-           signer_was_deleted_without_record(request->service->engine, access_key_id);
+/* The search is slow, and anybody can send an unknown key. A current node therefore skips it, since
+ * its refusal is final anyway. The key of a session is never among the deletions. */
+bool request_has_deleted_key(const struct request *request, const struct sigv4_claim *claim) {
+    return claim->security_token == NULL && find_doubt(request->service) != NULL &&
+           signer_was_deleted_without_record(request->service->engine, claim->access_key_id);
 }
 
 enum step_result request_refuse_caller(struct request *request, enum errc code,

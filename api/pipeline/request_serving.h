@@ -15,8 +15,9 @@ bool request_waits_for_regions(const struct request *request);
  * it has waited too long, or if another member can answer it. */
 enum step_result request_await_regions(struct request *request, enum step step);
 
-/* Returns true if this node doubts unknown keys, but knows that this one has been deleted. */
-bool request_has_deleted_key(const struct request *request, const char *access_key_id);
+/* Returns true if this node may lack valid access keys, but has applied a deletion of the claim's
+ * key. The refusal of that key is then final. */
+bool request_has_deleted_key(const struct request *request, const struct sigv4_claim *claim);
 /* Fails a request whose authentication has returned `code`. If the region may merely lack the
  * caller, the error is one that SDKs retry. `access_key_id` is NULL if no key is unknown. */
 enum step_result request_refuse_caller(struct request *request, enum errc code,
