@@ -14,8 +14,10 @@
 #include "server/node/kubernetes_api.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+
+/* This annotation names the revision for which `node roll-regions` has removed the partition. */
+#define RESTARTED_FOR "redoubt/restarted-for"
 
 enum { PODS_MAX = 5, POLL_MS = 500, WAIT_MS = 30 * 60 * 1000, SET_NAME = 64 };
 
@@ -65,9 +67,23 @@ static bool is_settled(const struct set *set) {
                member_int(member_get(set->object, "spec"), "replicas");
 }
 
-static enum errc set_partition(const struct set *set, int partition, struct err *err) {
-    json_t *patch = json_pack("{s:{s:{s:{s:i}}}}", "spec", "updateStrategy", "rollingUpdate",
-                              "partition", partition);
+static const char *new_revision(const struct set *set) {
+    return member_text(member_get(set->object, "status"), "updateRevision");
+}
+
+/* Returns true if `node roll-regions` has begun a restart that has not ended yet. */
+static bool is_restarting(const struct set *set) {
+    return member_is(member_get(member_get(set->object, "metadata"), "annotations"), RESTARTED_FOR,
+                     new_revision(set)) &&
+           !member_is(member_get(set->object, "status"), "currentRevision", new_revision(set));
+}
+
+/* `revision` is the value of RESTARTED_FOR. NULL removes the annotation. */
+static enum errc set_partition(const struct set *set, int partition, const char *revision,
+                               struct err *err) {
+    json_t *patch =
+        json_pack("{s:{s:{s:s?}}, s:{s:{s:{s:i}}}}", "metadata", "annotations", RESTARTED_FOR,
+                  revision, "spec", "updateStrategy", "rollingUpdate", "partition", partition);
 
     return kubernetes_call(
         (struct kubernetes_call){.method = "PATCH", .group = KUBERNETES_APPS, .body = patch}, err,
@@ -131,7 +147,8 @@ static enum errc run_hold(struct cli *cli, struct err *err) {
         code = code == OK && set.size[0] != '\0' ? grow_volumes(&set, err) : code;
         if (code == OK) {
             code = set_partition(
-                &set, n > 1 && is_settled(&set) && !(i == 0 && has_new_region) ? PODS_MAX : 0, err);
+                &set, n > 1 && is_settled(&set) && !(i == 0 && has_new_region) ? PODS_MAX : 0, NULL,
+                err);
         }
         code = code == ERR_RESOURCE_NOT_FOUND ? OK : code;
     }
@@ -202,16 +219,16 @@ static bool waits(const struct rollout *self, enum errc code, const struct err *
         (code) = (check);                                                                          \
     } while (waits(self, code, err))
 
-/* A Job and a hook run this command at the same time. If the other one has removed the partition,
- * this one still waits for the restart, so that Helm does not return before the last region. */
-static enum errc roll(const struct rollout *self, const char *name, bool was_held, bool is_forced,
+/* A Job and a hook run this command at the same time, and a Job can be started again. Each process
+ * waits for a restart that another process has begun, so Helm returns only after the last one. */
+static enum errc roll(const struct rollout *self, const char *name, bool is_forced,
                       struct err *err) {
     AUTO(set_fini) struct set set = {.object = NULL};
     enum errc code;
 
     AWAIT(self, code, check_set(name, is_observed, &set, err), err);
     if (code != OK || !is_held(&set)) {
-        if (code == OK && was_held) {
+        if (code == OK && is_restarting(&set)) {
             AWAIT(self, code, check_set(name, is_settled, &set, err), err);
         }
         return code;
@@ -221,20 +238,12 @@ static enum errc roll(const struct rollout *self, const char *name, bool was_hel
     if (restarts && !is_forced) {
         AWAIT(self, code, check_others(self, name, err), err);
     }
-    code = code == OK ? set_partition(&set, 0, err) : code;
+    code = code == OK ? set_partition(&set, 0, new_revision(&set), err) : code;
     if (code == OK && restarts) {
         print(stdout, "Restarting %s.\n", name);
         AWAIT(self, code, check_set(name, is_settled, &set, err), err);
     }
     return code;
-}
-
-/* A failure is left to roll(), which reads the StatefulSet again. */
-static bool is_held_now(const char *name) {
-    AUTO(set_fini) struct set set = {.object = NULL};
-    struct err ignored = {.code = OK};
-
-    return read_set(name, &set, &ignored) == OK && is_held(&set);
 }
 
 static enum errc run_roll(struct cli *cli, struct err *err) {
@@ -245,18 +254,9 @@ static enum errc run_roll(struct cli *cli, struct err *err) {
     (void)cancel_on_signals();
     cancel_within(0);
     self.sets = arg_words(cli, "set", &self.n_sets);
-    bool *was_held = calloc(self.n_sets + 1, sizeof(*was_held));
-
-    if (was_held == NULL) {
-        return err_default(err, ERR_NO_MEMORY);
-    }
-    for (size_t i = 0; i < self.n_sets; i++) {
-        was_held[i] = is_held_now(self.sets[i]);
-    }
     for (size_t i = 0; code == OK && i < self.n_sets; i++) {
-        code = roll(&self, self.sets[i], was_held[i], arg_on(cli, "force"), err);
+        code = roll(&self, self.sets[i], arg_on(cli, "force"), err);
     }
-    free(was_held);
     if (code == OK && arg_on(cli, "wait")) {
         AWAIT(&self, code, check_others(&self, NULL, err), err);
     }

@@ -7,6 +7,7 @@ from chart_site import CHART, SPACE, wait_serving
 from chart_site import find_programs, start_site  # noqa: F401
 from chart_tools import VALUES, builds, one_at_a_time, regions
 from chart_tools import choose_tool  # noqa: F401
+from cluster import eventually
 from kubernetes import REPOSITORY, SECONDS
 from releases import OF_LEVEL_12, RELEASES, ROOT, release_binary
 
@@ -21,6 +22,19 @@ def former_values(site):
     return {name: VALUES[name] for name in ("antiAffinity", "resources")} | {"image": {"repository": REPOSITORY, "tag": site.cluster.version}}
 
 
+def check_a_late_hook(site):
+    """Starts the Job's command a second time, after the Job has removed the last partition. It must wait for the last restart."""
+    def sets():
+        return site.cluster.get(SPACE, "statefulsets")["items"]
+    job, = (job for job in site.cluster.get(SPACE, "jobs")["items"] if job["metadata"]["name"].startswith("redoubt-roll-"))
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "late"}, "spec": job["spec"]["template"]["spec"]}
+    eventually(lambda: not any(row["spec"]["updateStrategy"]["rollingUpdate"].get("partition") for row in sets()), SECONDS, 0.2, "the last restart")
+    site.run("kubectl", "create", "--filename=-", text=json.dumps(pod))
+    site.run("kubectl", "wait", "pod/late", "--for=jsonpath={.status.phase}=Succeeded", f"--timeout={SECONDS}s")
+    assert [(row["status"].get("updatedReplicas"), row["status"].get("readyReplicas")) for row in sets()] == [(1, 1)] * 3
+    site.run("kubectl", "delete", "pod/late")
+
+
 @pytest.mark.parametrize("tool, commit, verb", [("Helm 4", RELEASES["0.3.0"], "change"), ("Helm 3", RELEASES["0.3.0"], "interrupt"),
                                                 ("Helm 4", OF_LEVEL_12, "interrupt")], indirect=["tool"])
 def test_the_pods_of_a_former_chart_restart_in_turn(site, tool, commit, verb):
@@ -30,6 +44,8 @@ def test_the_pods_of_a_former_chart_restart_in_turn(site, tool, commit, verb):
     tool.chart = CHART
     with one_at_a_time(site):
         getattr(tool, verb)(podAnnotations={"build": "a"})
+        if verb == "interrupt":
+            check_a_late_hook(site)
         site.run("kubectl", "wait", "jobs", "--all", "--for=condition=Complete", f"--timeout={SECONDS}s")
     assert builds(site) == {"a"}
     with one_at_a_time(site):
