@@ -3,6 +3,7 @@
 #include "api/restore/plan.h"
 #include "api/restore/policy_changes.h"
 #include "base/bytes.h"
+#include "base/iso_time.h"
 #include "state/commands/groups/group_valid.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
@@ -503,10 +504,13 @@ static bool is_restorable(struct plan *plan) {
         plan_refuse(plan, "A replica from %s now has this name.", now->replica_of->region);
     } else if (now != NULL && strcmp(now->suffix, plan->then->suffix) != 0 &&
                !plan->context->takes_namesake) {
+        char time[ISO_TIME];
+
+        iso_time(now->created_ms, time);
         plan_refuse(plan,
-                    "Another secret, %.100s-%s, now has this name. Use --into-namesakes to add the "
-                    "versions to that secret.",
-                    now->name, now->suffix);
+                    "Another secret, %.100s-%s, now has this name. It was created at %s. Use "
+                    "--into-namesakes to add the versions to that secret.",
+                    now->name, now->suffix, time);
     } else {
         return true;
     }

@@ -2,6 +2,7 @@
 
 #include "base/iso_time.h"
 #include "base/print.h"
+#include "storage/groups/group_quorum.h"
 #include "storage/groups/group_role.h"
 
 #include <inttypes.h>
@@ -102,30 +103,51 @@ bool backup_past_is_foreign(const struct backup_past *past) {
            strcmp(past->source.region, past->source.config->region) != 0;
 }
 
-/* The backup of a member that was cut off has an older state than its time suggests. */
-static void warn_of_lag(const struct backup_past *past, const Redoubt__Groups *groups,
-                        json_t *warnings) {
-    const char *region = past->source.region;
+/* A primary that is cut off or switched off does not learn that it has been replaced. Returns true
+ * if no majority had answered it since `since_ms`, unless the running region shows that no member
+ * has taken over. */
+static bool may_have_been_deposed(const struct backup_past *past, const Redoubt__Group *group,
+                                  const Redoubt__GroupLog *log, int64_t since_ms) {
+    const Redoubt__Group *live =
+        groups_find_id(past->live != NULL ? past->live->groups : NULL, group->id);
+    size_t n_heard = 1;
+
+    for (size_t i = 0; i < log->n_peers; i++) {
+        n_heard += group_peer_is_voter(group, log->peers[i]) && log->peers[i]->heard_ms > since_ms;
+    }
+    return n_heard < group_majority(group->config) &&
+           (live == NULL || live->epoch->number != group->epoch->number);
+}
+
+/* Returns an owned sentence if the backup has an older state of the group than its time suggests,
+ * or NULL. The age counts from the restored time, because an absent site writes no log entries. */
+static json_t *describe_lag(const struct backup_past *past, const Redoubt__Group *group) {
+    const char *region = past->source.region, *primary = group->promised->region;
+    const bool names_itself = strcmp(primary, region) == 0;
+    const int64_t since_ms = backup_past_moment(past) - STALE_MS;
+    AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
     char time[ISO_TIME];
 
-    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
-        const Redoubt__Group *group = groups->items[i];
-        const enum group_role role = group_role(group, region, NULL);
-        AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
-
-        if (role == GROUP_PRIMARY || role == GROUP_OUTSIDE ||
-            view_group_log(past->view, group->id, &log) != OK || log == NULL ||
-            log->complete_ms > past->restored.rebuilt.moment_ms - STALE_MS) {
-            continue;
-        }
-        iso_time(log->complete_ms, time);
-        CHECK(json_array_append_new(
-                  warnings,
-                  json_sprintf("%s was behind in failover group %s, and lacks changes%s%s. The "
-                               "backups of %s have them",
-                               region, group->config->name, log->complete_ms > 0 ? " after " : "",
-                               log->complete_ms > 0 ? time : "", group->promised->region)) == 0);
+    if (group_role(group, region, NULL) == GROUP_OUTSIDE ||
+        view_group_log(past->view, group->id, &log) != OK || log == NULL) {
+        return NULL;
     }
+    if (names_itself && strcmp(group->epoch->region, region) == 0) {
+        return may_have_been_deposed(past, group, log, since_ms)
+                   ? json_sprintf(
+                         "%s was out of contact as the primary of failover group %s, and lacks the "
+                         "changes of any member that had taken over. Use another member's backups",
+                         region, group->config->name)
+                   : NULL;
+    }
+    iso_time(log->complete_ms, time);
+    return log->complete_ms > since_ms
+               ? NULL
+               : json_sprintf("%s was behind in failover group %s, and may lack changes%s%s. Use "
+                              "the backups of %s",
+                              region, group->config->name, log->complete_ms > 0 ? " after " : "",
+                              log->complete_ms > 0 ? time : "",
+                              names_itself ? "another member" : primary);
 }
 
 json_t *backup_past_warnings(const struct backup_past *past) {
@@ -144,8 +166,13 @@ json_t *backup_past_warnings(const struct backup_past *past) {
                   warnings, json_string("the backed-up log ends before the requested time, so the "
                                         "last changes before that time may be missing")) == 0);
     }
-    if (view_groups(past->view, &groups) == OK) {
-        warn_of_lag(past, groups, warnings);
+    const size_t n_groups =
+        view_groups(past->view, &groups) == OK && groups != NULL ? groups->n_items : 0;
+
+    for (size_t i = 0; i < n_groups; i++) {
+        json_t *lag = describe_lag(past, groups->items[i]);
+
+        CHECK(lag == NULL || json_array_append_new(warnings, lag) == 0);
     }
     return warnings;
 }

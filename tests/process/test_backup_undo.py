@@ -19,7 +19,7 @@ from groups import EAST, EUROPE, WEST
 from key_boundaries import ROOT, allow, deny, policy
 from seed import IS_LONG, SEED
 from test_group_keys import days_later
-from undoing import READ, await_reads, delete_user, moment, new_key, new_user, protected, reads, undo
+from undoing import READ, await_reads, delete_user, moment, new_key, new_user, now, protected, reads, undo
 
 pytestmark = [pytest.mark.simulated, pytest.mark.only_simulated, pytest.mark.usefixtures("fresh_hosts")]
 NAME, UNKNOWN, DENIED = "app/db", "UnrecognizedClientException", "AccessDeniedException"
@@ -420,6 +420,65 @@ def test_the_backups_of_a_member_that_was_behind_come_with_a_warning(cluster):
     assert f"{EUROPE} was behind in failover group all" in groups.run(cluster, EUROPE, "backup", "undo", "--at", at, "--dry-run").stderr
     current = groups.run(cluster, WEST, "backup", "undo", "--at", at, "--dry-run")
     assert current.returncode == 0 and "behind" not in current.stderr and "Nothing has changed since then." in current.stdout
+
+
+@contextlib.contextmanager
+def absence(cluster, region, how):
+    def set_all_links(is_cut):
+        for other in set(REGIONS) - {region}:
+            set_links(cluster, region, other, is_cut)
+    cluster.kill(region) if how == "off" else set_all_links(True)
+    yield
+    cluster.start(region) if how == "off" else set_all_links(False)
+    moment(cluster)
+
+
+@pytest.mark.parametrize("how", ["off", "cut"])
+@pytest.mark.parametrize("region", [EAST, EUROPE])
+def test_the_backups_of_an_absent_site_come_with_a_warning(cluster, region, how):
+    """The backup of the former primary still has that region as the primary. A site that was off has no log entry near the restored time."""
+    moment(cluster)
+    with absence(cluster, region, how):
+        time.sleep(40)
+        clients(cluster, via=WEST)[2].put_secret_value(SecretId=NAME, SecretString="second")
+        at = now()
+        time.sleep(2)
+    for words in (("undo", "--dry-run"), ("restore-secret", NAME, "--dry-run")):
+        warning = f"{region} was {'out of contact as the primary of' if region == EAST else 'behind in'} failover group all"
+        assert warning in groups.run(cluster, region, "backup", *words, "--at", at).stderr
+        current = groups.run(cluster, WEST, "backup", *words, "--at", at)
+        assert (current.returncode, current.stderr) == (0, "")
+
+
+def test_a_primary_that_nobody_has_replaced_was_not_behind(cluster):
+    moment(cluster)
+    with absence(cluster, WEST, "off"):
+        cluster.kill(EUROPE)
+        time.sleep(40)
+        at = now()
+        time.sleep(2)
+        cluster.start(EUROPE)
+    current = groups.run(cluster, EAST, "backup", "undo", "--at", at, "--dry-run")
+    assert (current.returncode, current.stderr) == (0, "")
+
+
+def test_a_namesake_that_is_older_than_the_restored_time(cluster):
+    """The member was behind for too short a time to get a warning. The advice for a real namesake would take the present user's rights."""
+    iam, _, secrets = clients(cluster)
+    new_user(iam, "app", policy(deny("*")))
+    moment(cluster)
+    with absence(cluster, EUROPE, "cut"):
+        delete_user(iam, "app")
+        new_user(iam, "app")
+        secrets.delete_secret(SecretId=NAME, ForceDeleteWithoutRecovery=True)
+        eventually(lambda: secrets.create_secret(Name=NAME, SecretString="second"), every=0.5)
+        time.sleep(1)
+        at = now()
+        time.sleep(1)
+    details = undo(cluster, EUROPE, at, "user/app", f"secret/{NAME}", status=1)["details"]
+    assert "the backup lacks it at the restored time" in details["user/app"] and "another member's backups" in details["user/app"]
+    assert "It was created at 20" in details[f"secret/{NAME}"]
+    assert undo(cluster, WEST, at, "user/app", f"secret/{NAME}")["changes"] == []
 
 
 def snapshot(iam):

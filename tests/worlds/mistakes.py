@@ -1,6 +1,7 @@
 """An administrator who destroys things by mistake, and takes that back with `redoubt backup undo` while the faults strike."""
 import datetime
 import json
+import re
 import time
 
 from facts import ALLOWED, REFUSED, Abandoned, Access, Secret
@@ -16,23 +17,29 @@ def once(fact, state, action, **members):
         raise Abandoned
 
 
-def has_everything(world, node, words):
+def is_namesake(row, repeated):
+    """A region that was cut off may have applied a try without an answer. Its backup then has an item that nobody else has ever had."""
+    return row["name"] in repeated and re.match(r"Another (user|secret)\b.* has this name", row["details"][0])
+
+
+def has_everything(world, node, words, repeated):
     """Reads the plan, as a person would. A member that was behind at that time has no backup of the newest items."""
     done = world.deployment.run(node, *words, "--dry-run")
     if done.returncode not in (0, 1, 3) or '"changes"' not in done.stdout:
         return False
-    outcomes = {row["outcome"] for row in json.loads(done.stdout)["changes"]}
-    if "refused" in outcomes:
+    rows = json.loads(done.stdout)["changes"]
+    if any(row["outcome"] == "refused" and not is_namesake(row, repeated) for row in rows):
         world.report("undo", f"the plan at {node} refuses something: {done.stdout}")
-    return not outcomes & {"new", "refused"}
+    return not {row["outcome"] for row in rows} & {"new", "refused"}
 
 
-def undo(world, words, expected):
-    """Repeats the command in any member until it succeeds. `expected` has each fact with the states that it passes."""
+def undo(world, words, expected, repeated):
+    """Repeats the command in any member until it succeeds. `expected` has each fact with the states that it passes.
+    `repeated` has the names of the items whose creation took several tries."""
     is_announced = False
     for _ in range(TRIES):
         node = world.balancer.choose()
-        if node and has_everything(world, node, words):
+        if node and has_everything(world, node, words, repeated):
             for fact, states in expected if not is_announced else ():
                 fact.states += states
             is_announced = True
@@ -54,6 +61,7 @@ def make_and_undo(world):
         raise Abandoned
     key = create_key(world, secret, world.plan.signing_region) if world.plan.takes_keys else None
     secret.create(**{"KmsKeyId": key} if key else {})
+    repeated = {fact.name for fact, n_tries in ((leaked, leaked.n_tries_to_create), (secret, secret.n_tries)) if n_tries > 1}
     dead, alive = (fact.credentials["access_key"] for fact in (leaked, user))
     time.sleep(1)
     at = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
@@ -72,5 +80,5 @@ def make_and_undo(world):
         once(secret, REFUSED, "kms:ScheduleKeyDeletion", KeyId=key)
     rest(world, 2)
     words = ["backup", "undo", f"user/{name}", f"access-key/{alive}", f"secret/{secret.name}", *([f"key/{key.rpartition('/')[2]}"] if key else [])]
-    undo(world, [*words, "--at", at, "--json"], [(user, [ALLOWED]), (secret, [secret.states[2], secret.states[1]])])
+    undo(world, [*words, "--at", at, "--json"], [(user, [ALLOWED]), (secret, [secret.states[2], secret.states[1]])], repeated)
     rest(world, 3)

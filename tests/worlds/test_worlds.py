@@ -42,6 +42,12 @@ def test_an_undo_that_reports_success_has_been_done():
     assert any("UNDONE at" in line for line in world(3000196).trace)
 
 
+def test_an_undo_warns_of_a_user_that_was_never_acknowledged():
+    """In this world, a home that was cut off has backed up a user, and the new home has created another one of that name."""
+    trace = world(3003155).trace
+    assert any("so try another member's backups first" in line for line in trace) and any("UNDONE at us-west-2" in line for line in trace)
+
+
 def test_status_names_the_wrong_clock_of_a_whole_site():
     result = world(2002058)
     assert "clock_off" in result.cured and not result.known_faults()

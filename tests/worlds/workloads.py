@@ -94,6 +94,7 @@ def create_user(world, name):
     """Returns the access of a new user who may read all secrets, and use no KMS key."""
     user = Access(world, name)
     user.call("iam:CreateUser", done_if=["EntityAlreadyExists"], UserName=name)
+    user.n_tries_to_create = user.n_tries
     user.call("iam:PutUserPolicy", UserName=name, PolicyName="read", PolicyDocument=READ)
     user.has_stray_grant = user.n_tries > 1  # a try without an answer may still be on its way
     user.grant("iam:CreateAccessKey", UserName=name)

@@ -299,6 +299,24 @@ static bool is_in_use(const struct undo_slot *slot) {
     }
 }
 
+/* A namesake that is older than the restored time suggests that the backed-up member was behind.
+ * The backup's entry may then be outdated, or may never have been acknowledged. */
+static bool refuse_namesake(struct undo_plan *plan, struct undo_slot *slot) {
+    struct item_facts now;
+    char time[ISO_TIME];
+
+    item_facts_read(slot->now, &now);
+    iso_time(now.created_ms, time);
+    return slot_leave(plan, slot, UNDO_REFUSED,
+                      "Another %s has this name now. It was created at %s%s. Add --into-namesakes "
+                      "to give it the former permissions, or --remove all to replace it.",
+                      undo_kind_word(slot->kind), time,
+                      now.created_ms < plan->moment_ms
+                          ? ", but the backup lacks it at the restored time, so try another "
+                            "member's backups first"
+                          : "");
+}
+
 static bool name_is_free(struct undo_plan *plan, struct undo_slot *slot) {
     if (slot->now == NULL || slot->kind == DIRECTORY_MACHINE) {
         return true;
@@ -315,11 +333,7 @@ static bool name_is_free(struct undo_plan *plan, struct undo_slot *slot) {
                           undo_kind_word(slot->kind));
     }
     return identity_is_original(slot) || plan->choice->takes_namesakes ||
-           identity_gives_way(plan, slot) ||
-           slot_leave(plan, slot, UNDO_REFUSED,
-                      "Another %s has this name now. Add --into-namesakes to give it the former "
-                      "permissions, or --remove all to replace it.",
-                      undo_kind_word(slot->kind));
+           identity_gives_way(plan, slot) || refuse_namesake(plan, slot);
 }
 
 /* --- the steps --- */
