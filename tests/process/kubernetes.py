@@ -129,6 +129,14 @@ class Kubernetes:
         return self.run("nsenter", f"--target={first}", "--mount", "--pid", "env", f"PATH={self.folder}/bin:{self.debs}/usr/bin", program, *words,
                         text=text)
 
+    def find_processes(self, pattern):
+        """Returns the ids of this node's processes whose command line matches. Another test's cluster may run the same commands."""
+        parents = dict(map(int, line.split()) for line in self.run("ps", "-eo", "pid=,ppid=").splitlines())
+
+        def is_own(pid):
+            return pid == self.process.pid or (pid in parents and is_own(parents[pid]))
+        return [pid for pid in map(int, self.run("pgrep", "-f", pattern).split()) if is_own(pid)]
+
     def create(self, *items):
         self.run("kubectl", "create", "--filename=-", text=json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
 

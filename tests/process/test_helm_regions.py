@@ -95,8 +95,8 @@ def test_a_deleted_pod_whose_server_hangs_is_replaced(site, tool):
     """The kubelet would wait for the whole grace period, even after a forced deletion."""
     tool.change(**VALUES, regions=regions(1, 1))
     former = site.pod(f"{EAST}-0").id
-    server, = site.run("pgrep", "-f", f"^/usr/bin/redoubt server --config=/etc/redoubt/{EAST}-0.conf").split()
-    os.kill(int(server), signal.SIGSTOP)
+    server, = site.cluster.find_processes(f"^/usr/bin/redoubt server --config=/etc/redoubt/{EAST}-0.conf")
+    os.kill(server, signal.SIGSTOP)
     site.type(f"kubectl delete pod {EAST}-0 --wait=false")
     time.sleep(15)  # the server still has time to stop by itself
     assert site.pod(f"{EAST}-0").id == former
