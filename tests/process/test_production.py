@@ -17,6 +17,7 @@ import clock
 import page
 from cluster import eventually
 from debian import PACKAGING, USER, Machines
+from expiry_job import ExpiryJob
 from manual import sections
 from name_server import NameServer
 from test_packages import Reader, at_once
@@ -30,7 +31,7 @@ echo "host app app all scram-sha-256" >>/etc/postgresql/15/main/pg_hba.conf
 systemctl restart postgresql@15-main
 runuser -u postgres -- psql -c "CREATE ROLE app LOGIN PASSWORD 'first'" -c "CREATE DATABASE app OWNER app"
 """
-PACKAGES = ("--no-install-recommends", "haproxy", "prometheus", "postgresql")
+PACKAGES = ("--no-install-recommends", "haproxy", "prometheus", "postgresql", "python3")
 
 
 class Syslog(threading.Thread):
@@ -254,11 +255,14 @@ def boot_the_burnt_site(site):
 
 def test_the_page_with_a_witness(tmp_path):
     with deployment(tmp_path, has_witness=True) as (site, _), site.load():
+        expiry = ExpiryJob(site)
+        expiry.check()
         for name in NODES[:3]:
             site.machines[name].switch_off()
         eventually(lambda: site.primary_node() == "west1", 60, 0.5, "a failover")
         site.rotate("west1")
         site.guarded.check("west1")
+        expiry.check()
 
 
 def test_the_page_and_three_years(tmp_path):
