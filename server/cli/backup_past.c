@@ -150,6 +150,26 @@ static json_t *describe_lag(const struct backup_past *past, const Redoubt__Group
                               names_itself ? "another member" : primary);
 }
 
+/* A region outside the group of the identities copies them from the home, and does not store the
+ * age of its copy. Returns an owned sentence for such a region, or NULL. */
+static json_t *describe_copy(const struct backup_past *past) {
+    Redoubt__Directory *directory = NULL;
+    json_t *sentence =
+        view_directory(past->view, &directory) == OK && directory != NULL &&
+                directory->place != NULL && !directory->is_grouped
+            ? json_sprintf("%s had only a copy of the identities, whose age is not known. If it "
+                           "was out of contact at that time, use the backups of %s",
+                           past->source.region, directory->home)
+            : NULL;
+
+    redoubt__directory__free_unpacked(directory, NULL);
+    return sentence;
+}
+
+static void add_warning(json_t *warnings, json_t *sentence) {
+    CHECK(sentence == NULL || json_array_append_new(warnings, sentence) == 0);
+}
+
 json_t *backup_past_warnings(const struct backup_past *past) {
     const struct restored *restored = &past->restored;
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
@@ -170,10 +190,9 @@ json_t *backup_past_warnings(const struct backup_past *past) {
         view_groups(past->view, &groups) == OK && groups != NULL ? groups->n_items : 0;
 
     for (size_t i = 0; i < n_groups; i++) {
-        json_t *lag = describe_lag(past, groups->items[i]);
-
-        CHECK(lag == NULL || json_array_append_new(warnings, lag) == 0);
+        add_warning(warnings, describe_lag(past, groups->items[i]));
     }
+    add_warning(warnings, past->reads_identities ? describe_copy(past) : NULL);
     return warnings;
 }
 

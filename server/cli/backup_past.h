@@ -32,6 +32,7 @@ struct backup_past {
     struct scratch_folder folder;
     struct view *view;
     Redoubt__RestoreItems *live; /* owned: the page with the running region's groups, or NULL */
+    bool reads_identities;       /* the warnings then cover the identities too */
 };
 
 MUSTCHECK enum errc backup_past_open(struct backup_past *past, struct err *err);

@@ -361,7 +361,9 @@ static enum errc run_secrets(struct undo *undo, bool is_dry_run, struct err *err
 
 enum errc undo_survey(struct undo *undo, struct err *err) {
     struct backup_past *past = undo->past;
-    enum errc code = undo_choice_wants(undo->choice, 0, ITEM_KEY - 1)
+
+    past->reads_identities = undo_choice_wants(undo->choice, 0, ITEM_KEY - 1);
+    enum errc code = past->reads_identities
                          ? restored_read_since(&past->restored, past->source.repository,
                                                backup_past_moment(past), err)
                          : OK;

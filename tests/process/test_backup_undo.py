@@ -462,6 +462,31 @@ def test_a_primary_that_nobody_has_replaced_was_not_behind(cluster):
     assert (current.returncode, current.stderr) == (0, "")
 
 
+def test_a_copy_of_the_identities_comes_with_a_warning():
+    """No group tells the region how far its copy is behind. The advice restores the right that the copy has never had."""
+    with Cluster([EAST, WEST]) as cluster:
+        for region in cluster.regions:
+            backups.configure(cluster, region, target=cluster.data / "target")
+        iam, _, secrets = clients(cluster.start().wait_idle())
+        secrets.create_secret(Name=NAME, SecretString="first")
+        key = new_user(iam, "app", policy(deny("*")))
+        time.sleep(3)
+        moment(cluster)
+        with absence(cluster, WEST, "off"):
+            iam.put_user_policy(UserName="app", PolicyName="own", PolicyDocument=READ)
+            time.sleep(40)
+            at = now()
+            time.sleep(2)
+        delete_user(iam, "app")
+        moment(cluster)
+        said = groups.run(cluster, WEST, "backup", "undo", "user/app", "--at", at, "--dry-run").stderr
+        assert f"{WEST} had only a copy of the identities" in said and f"use the backups of {EAST}" in said
+        assert groups.run(cluster, WEST, "backup", "undo", "secrets", "--at", at, "--dry-run").stderr == ""
+        done = groups.run(cluster, EAST, "backup", "undo", "user/app", "--at", at, "--yes")
+        assert (done.returncode, done.stderr) == (0, "")
+        await_reads(cluster, NAME, key, "first", [EAST])
+
+
 def test_a_namesake_that_is_older_than_the_restored_time(cluster):
     """The member was behind for too short a time to get a warning. The advice for a real namesake would take the present user's rights."""
     iam, _, secrets = clients(cluster)
