@@ -1,4 +1,4 @@
-"""Types "Secrets that expire" of docs/monitoring.md on the deployment of docs/production.md. The job runs on web1, which is an enrolled machine too."""
+"""Types "Secrets that expire" of docs/monitoring.md on the deployment of docs/production.md. The job runs on the enrolled machine web1."""
 import pathlib
 import shlex
 import shutil
