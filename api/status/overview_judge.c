@@ -316,6 +316,26 @@ static void judge_store(struct judge *judge, const struct overview_node_checks *
     }
 }
 
+/* The nodes can only compare their clocks. If most clocks are wrong alike, the finding is about a
+ * node whose clock is right. */
+static void advise_clocks(struct judge *judge) {
+    const char *own = judge->region->region;
+    const bool has_other_nodes = judge->region->n_nodes > 1;
+
+    ADVISE(judge, SET_CLOCK,
+           "Check the time synchronization of its machine. A node refuses signatures that are "
+           "more than 15 minutes off.");
+    if (has_other_nodes) {
+        ADVISE_AT(judge, IN(own), SET_CLOCK, "If its clock is right, check the other nodes of %s.",
+                  own);
+    }
+    if (judge->overview->n_regions > 1) {
+        ADVISE_AT(judge, EVERYWHERE_BUT(own), SET_CLOCK, "%s",
+                  has_other_nodes ? "If those are right too, check the other regions."
+                                  : "If its clock is right, check the other regions.");
+    }
+}
+
 static void judge_vitals(struct judge *judge, const struct overview_node *node) {
     const struct overview_node_checks *checks = &node->checks;
     const int64_t off_ms = checks->clock_ahead_ms + checks->clock_behind_ms; /* one of them is 0 */
@@ -340,9 +360,7 @@ static void judge_vitals(struct judge *judge, const struct overview_node *node) 
                (off_ms + MINUTE_MS / 2) / MINUTE_MS,
                checks->clock_ahead_ms != 0 ? "ahead of" : "behind");
         EXPLAIN(judge, "%s", checks->has_wrong_clock ? " The node is not ready." : "");
-        ADVISE(judge, SET_CLOCK,
-               "Check the time synchronization of the machines. A node refuses signatures that are "
-               "more than 15 minutes off.");
+        advise_clocks(judge);
     }
 }
 

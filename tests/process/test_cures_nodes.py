@@ -9,8 +9,8 @@ import pytest
 import groups
 import simulator
 import wire
-from cluster import Cluster
-from cure_tests import cure, reload, restart
+from cluster import REGIONS, Cluster, eventually
+from cure_tests import cure, findings, reload, restart
 from groups import EAST, WEST
 from settings import edit
 from sickness import damage_until_noticed
@@ -66,9 +66,28 @@ def test_a_disk_is_slow(three):
     cure(three, "disk_slow", repair_disk=lambda node: simulator.set_disk(three.simulated_host(node)))
 
 
+def set_clocks(cluster, offset, nodes):
+    for node in nodes:
+        simulator.set_clock(cluster.simulated_host(node), offset)
+    return list(nodes)
+
+
 def test_a_clock_is_wrong(three):
     simulator.set_clock(three.simulated_host(three.follower), 1200)
-    cure(three, "clock_off", set_clock=lambda node: simulator.set_clock(three.simulated_host(node), 0))
+    steps = []
+    cure(three, "clock_off", set_clock=lambda *nodes: steps.append(set_clocks(three, 0, nodes)))
+    assert steps[0] == [three.follower]
+
+
+@pytest.mark.parametrize("regions, nodes", [([EAST], 3), (REGIONS, 1)])
+def test_most_clocks_are_wrong(regions, nodes):
+    """The finding is then about the only node whose clock is right."""
+    with Cluster(regions, nodes=nodes) as cluster:
+        right = cluster.start().node_id(cluster.nodes_of()[0])
+        set_clocks(cluster, 1200, cluster.nodes_of()[1:])
+        eventually(lambda: [row.get("node") for row in findings(cluster, EAST) if row["kind"] == "clock_off"] == [right],
+                   60, 1, "a finding about the right clock alone")
+        cure(cluster, "clock_off", set_clock=lambda *nodes: set_clocks(cluster, 0, nodes))
 
 
 def test_a_node_is_sealed(three):

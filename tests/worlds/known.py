@@ -21,8 +21,8 @@ class Known:
 # The first row that fits explains a violation, so the narrower rows come first.
 KNOWN = [
     # Whether a node may serve
-    Known("wrong-clock-passes", "A region that hears fewer than two other places passes its health checks while its clock makes it "
-          "refuse every signature.",
+    Known("wrong-clock-passes", "A region that hears fewer than two other places with a right clock passes its health checks "
+          "while its own clock makes it refuse every signature.",
           "serves", "own-wrong_start|own-clock unanswered !hears-most-sites", (1000058, 1000130)),
     Known("restored-member-denies-a-secret", "A restored member that reaches no other member passes /readyz, and answers NotFound for a secret "
           "that was created after its backup.",

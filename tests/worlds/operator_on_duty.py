@@ -38,6 +38,7 @@ class Operator(cures.Person):
         self.guest = self.guest_port = self.invitation = None  # the new machine of the present cure
         self.haste = 0.1  # the chance that a lost machine boots again just after its removal from the group
         self.listed = []  # the conflicts or secrets that the present cure has named
+        self.has_set_clock = False  # the present cure has found a wrong clock
         self.begin()
 
     def begin(self):
@@ -75,7 +76,7 @@ class Operator(cures.Person):
                 self.world.trace(f"{name}: RemoveRegionsFromReplication at {answer}")
         elif step["act"] == "decide" and finding["kind"] == "duplicate_primaries":
             self.delete_duplicates(finding)
-        elif step["act"] in ENDS:
+        elif step["act"] in ENDS and not (step["act"] == "set_clock" and self.has_set_clock):  # the later steps are for a right clock
             if "--map-key" in step["text"]:
                 self.replace_lost_keys(finding, step["region"])
             here = set(self.machines_at(step))
@@ -85,6 +86,7 @@ class Operator(cures.Person):
                 ends = [set(cut) for cut in fault.cuts]
                 return fault.kind in ENDS[step["act"]] and (any(cut & here and cut & there for cut in ends) if ends else fault.nodes & here)
             if self.world.nemesis.end_all(is_meant):
+                self.has_set_clock |= step["act"] == "set_clock"
                 self.note_act(finding)
 
     def delete_duplicates(self, finding):
@@ -245,6 +247,7 @@ class Operator(cures.Person):
         last_act, plans = self.last_act, [(finding, cures.steps_for(finding, self)) for finding in findings]
         typed = [(finding, steps) for finding, steps in plans if any(step["act"] == "run" for step in steps)]
         for finding, steps in plans:
+            self.has_set_clock = False
             for step in steps if (finding, steps) not in typed else ():
                 self.act(finding, step)
         if typed and self.last_act == last_act and time.monotonic() > self.followed_at.get(typed[0][0]["fix"], 0) + EFFECT_SECONDS:

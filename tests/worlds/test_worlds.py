@@ -53,6 +53,10 @@ def test_status_names_the_wrong_clock_of_a_whole_site():
     assert "clock_off" in result.cured and not result.known_faults()
 
 
+def test_the_cure_works_although_two_of_three_clocks_are_wrong():
+    assert "clock_off" in world(2003495).cured
+
+
 @pytest.mark.parametrize("seed", FOUND_SERVING_FAULTS)
 def test_a_fixed_fault_of_serving_stays_away(seed):
     assert world(seed).failures() == []
