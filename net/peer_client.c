@@ -76,6 +76,7 @@ static void call_complete(struct peer_client *client, struct peer_call *call, en
     if (error != NULL) {
         (void)snprintf(call->error, sizeof(call->error), "%s", error);
     }
+    clone_gate_note(&client->gate, call);
     (void)atomic_fetch_sub(&client->n_calls, 1);
     metric_add(METRIC_PEER_CALLS, -1);
     metric_add_at(METRIC_PEER_CALLS_DONE, code == OK ? METRIC_OUTCOME_OK : METRIC_OUTCOME_FAILED,
@@ -267,8 +268,12 @@ static void call_start(struct peer_client *client, struct peer_call *call) {
     if (call_takes_detour(client, call)) {
         return;
     }
-    if (atomic_load(&call->is_cancelled)) {
-        call_complete(client, call, ERR_REGION_UNREACHABLE, true, 0, "cancelled");
+    const char *refusal = atomic_load(&call->is_cancelled)
+                              ? "cancelled"
+                              : clone_gate_refusal(&client->gate, client->regions, call);
+
+    if (refusal != NULL) {
+        call_complete(client, call, ERR_REGION_UNREACHABLE, true, 0, refusal);
         return;
     }
     transfer = transfer_take(client);
@@ -487,6 +492,8 @@ static enum errc client_init(struct peer_client *client, const struct peer_clien
     client->faults = options->faults;
     client->keyring = options->keyring;
     client->own_node = options->own_node;
+    client->gate.is_closed = options->may_be_clone;
+    client->gate.query_path = options->clone_check_path;
     client->box = mailbox_new(LIMIT_PEER_CALLS);
     client->multi = curl_multi_init();
     if (client->box == NULL || client->multi == NULL ||

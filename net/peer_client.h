@@ -27,6 +27,8 @@
 /* Every node answers this path at once, with 503 if it is not ready (api/serving/vitals.h). */
 #define PEER_VITALS_PATH "/v1/vitals"
 
+enum { PEER_CALL_ERROR = 256 };
+
 struct peer_client;
 struct link_faults;
 
@@ -39,6 +41,10 @@ struct peer_client_options {
     struct keyring *keyring;    /* borrowed; NULL: calls to nodes carry no proof */
     uint64_t own_node;
     const atomic_bool *one_connection; /* see struct peer_pools; borrowed; may be NULL */
+    /* While this flag is set, a call to a trusted peer or a witness fails, unless its path begins
+     * with `clone_check_path`. Both are borrowed, and both may be NULL. */
+    const atomic_bool *may_be_clone;
+    const char *clone_check_path;
 };
 
 struct peer_call {
@@ -67,8 +73,8 @@ struct peer_call {
     enum errc code; /* OK when any HTTP answer came; ERR_REGION_UNREACHABLE; ERR_BUSY */
     bool is_unsent; /* with a failure: certainly nothing of the request reached the other side */
     int status;     /* HTTP */
-    struct buf response; /* owned, capped at LIMIT_PEER_BODY */
-    char error[256];     /* for the log, when code is not OK */
+    struct buf response;         /* owned, capped at LIMIT_PEER_BODY */
+    char error[PEER_CALL_ERROR]; /* for the log, when code is not OK */
 };
 
 /* Returns owned. `client` only starts its thread in peer_client_start, so that the ticker can be

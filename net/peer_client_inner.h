@@ -3,6 +3,7 @@
 #ifndef NET_PEER_CLIENT_INNER_H
 #define NET_PEER_CLIENT_INNER_H
 
+#include "net/clone_gate.h"
 #include "net/peer_pools.h"
 #include "net/peer_transfer.h"
 #include "net/peer_watch.h"
@@ -39,6 +40,7 @@ struct peer_client {
     CURLM *multi;
     struct peer_pools pools;
     struct peer_watch watch;
+    struct clone_gate gate;
     struct peer_identity *identity; /* owned */
     unsigned identity_number;       /* it changes with it */
     uint64_t tick_due_ms;

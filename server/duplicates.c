@@ -94,11 +94,19 @@ static void add_peer(void *arg, const struct peer_region *region) {
     }
 }
 
+struct findings {
+    struct duplicate_answer answer;
+    /* There are peers, but the query has reached none. A missing answer does not count, because a
+     * peer may be waiting for the former address of a node that has really moved. */
+    bool is_unheard;
+};
+
 /* Asks the peers whether this process is a clone, and merges their answers. A witness's answer is
  * ignored if a trusted peer confirms that this process is the original. */
-static struct duplicate_answer ask_peers(struct peer_client *client, struct duplicate_query query,
-                                         bool has_moved) {
+static struct findings ask_peers(struct peer_client *client, struct duplicate_query query,
+                                 bool has_moved) {
     struct duplicate_answer all = {.is_copy = false};
+    bool is_heard = false;
     struct peer_call *calls[LIMIT_PEERS];
     struct survey survey = {.has_moved = has_moved};
     bool is_copy_by_witness = false;
@@ -111,6 +119,7 @@ static struct duplicate_answer ask_peers(struct peer_client *client, struct dupl
     for (size_t i = 0; i < survey.n; i++) {
         const struct duplicate_answer one = duplicate_answer_of(calls[i]);
 
+        is_heard |= calls[i] != NULL && (calls[i]->code == OK || !calls[i]->is_unsent);
         if (survey.is_witness[i]) {
             is_copy_by_witness |= one.is_copy;
         } else {
@@ -121,20 +130,20 @@ static struct duplicate_answer ask_peers(struct peer_client *client, struct dupl
         peer_call_free(calls[i]);
     }
     all.is_copy |= is_copy_by_witness && !all.is_original;
-    return all;
+    return (struct findings){.answer = all, .is_unheard = survey.n > 0 && !is_heard};
 }
 
 /* A copy sends a second query, so that the peers and the original can name it. */
-static struct duplicate_answer check_node(struct peer_client *client, uint64_t node, uint64_t life,
-                                          bool has_moved) {
+static struct findings check_node(struct peer_client *client, uint64_t node, uint64_t life,
+                                  bool has_moved) {
     struct duplicate_query query = {.node = node, .process = duplicate_process_id(), .life = life};
-    const struct duplicate_answer answer = ask_peers(client, query, has_moved);
+    const struct findings found = ask_peers(client, query, has_moved);
 
-    if (answer.is_copy) {
+    if (found.answer.is_copy) {
         query.is_stopping = true;
         (void)ask_peers(client, query, has_moved);
     }
-    return answer;
+    return found;
 }
 
 /* --- before the start --- */
@@ -165,7 +174,8 @@ static bool is_copy_of_member(struct peer_client *client, uint64_t node,
 
 /* The check uses a temporary peer client. The service's client would start replication, and the
  * peers would then take a clone for the region's newest incarnation. */
-static bool is_copy_at_start(const struct parts *parts, const struct members_file *members) {
+static struct findings check_at_start(const struct parts *parts,
+                                      const struct members_file *members) {
     const struct config *config = parts->config;
     struct peer_client_options options = {.tls = certificates_peer_files(config),
                                           .peers = config->peers,
@@ -174,17 +184,21 @@ static bool is_copy_at_start(const struct parts *parts, const struct members_fil
     struct view *view = view_new(parts->service.engine);
     struct peer_client *client = NULL;
     struct err ignored; /* the following subsystems meet the same errors, and report them */
-    const bool is_copy = view != NULL &&
-                         node_identity_load(config->data, &options.own_node, &ignored) == OK &&
-                         peer_client_new(&options, &client, &ignored) == OK &&
-                         peer_regions_read(peer_client_regions(client), view) == OK &&
-                         peer_client_start(client, &ignored) == OK &&
-                         (members->n > 1 ? is_copy_of_member(client, options.own_node, members)
-                                         : check_node(client, options.own_node, 0, true).is_copy);
+    const bool is_ready = view != NULL &&
+                          node_identity_load(config->data, &options.own_node, &ignored) == OK &&
+                          peer_client_new(&options, &client, &ignored) == OK &&
+                          peer_regions_read(peer_client_regions(client), view) == OK &&
+                          peer_client_start(client, &ignored) == OK;
+    struct findings found = {.is_unheard = false};
 
+    if (is_ready && members->n > 1) {
+        found.answer.is_copy = is_copy_of_member(client, options.own_node, members);
+    } else if (is_ready) {
+        found = check_node(client, options.own_node, 0, true);
+    }
     view_free(view);
     peer_client_stop(client);
-    return is_copy;
+    return found;
 }
 
 /* Nodes that join by certificate skip the check, because their orchestrator changes their addresses
@@ -200,7 +214,12 @@ enum errc duplicates_check_start(struct parts *parts, struct err *err) {
     }
     const enum machine machine = compare_machine(config, false);
 
-    parts->is_copy = machine == MACHINE_OTHER && is_copy_at_start(parts, &members);
+    if (machine == MACHINE_OTHER) {
+        const struct findings found = check_at_start(parts, &members);
+
+        parts->is_copy = found.answer.is_copy;
+        parts->others.may_be_clone = found.is_unheard && members.n == 1;
+    }
     if (parts->is_copy) {
         return err_set(err, ERR_RESOURCE_EXISTS, DUPLICATE_REFUSAL);
     }
@@ -238,7 +257,14 @@ void duplicates_job(struct job *job, void *arg) {
 
         node_status(host->node, &status);
         if (status.n_members == 1) {
-            answer = check_node(host->peers, status.id, present_life(host->engine), has_moved);
+            const struct findings found =
+                check_node(host->peers, status.id, present_life(host->engine), has_moved);
+
+            answer = found.answer;
+            parts->others.may_be_clone =
+                parts->others.may_be_clone && (found.is_unheard || answer.is_copy);
+        } else {
+            parts->others.may_be_clone = false;
         }
         if (answer.is_original && !answer.is_copy && !was_original) {
             (void)compare_machine(parts->config, true);

@@ -13,7 +13,8 @@
 struct parts;
 
 /* Looks for the original before the node starts, if the machine's addresses have changed. Fails for
- * a copy. The store must be open, and the peer port closed. Main thread. */
+ * a copy. If no peer can be reached, other calls to the peers fail until the job has reached one.
+ * The store must be open, and the peer port closed. Main thread. */
 MUSTCHECK enum errc duplicates_check_start(struct parts *parts, struct err *err);
 /* The job DUPLICATES, which finds the copies that the start has missed. Its argument is the struct
  * parts. It sets parts->is_copy in a copy, and restarts an original that a copy has outranked. */

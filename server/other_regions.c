@@ -1,5 +1,6 @@
 #include "server/other_regions.h"
 
+#include "api/peer/duplicate_endpoint.h"
 #include "api/service_event.h"
 #include "base/world.h"
 #include "net/test_controls.h"
@@ -12,7 +13,7 @@ static enum errc made(const void *part, struct err *err) {
 }
 
 static enum errc open_client(struct service *service, const struct config *config,
-                             struct err *err) {
+                             const atomic_bool *may_be_clone, struct err *err) {
     struct peer_client_options client = {
         .tls = certificates_peer_files(config),
         .peers = config->peers,
@@ -21,6 +22,8 @@ static enum errc open_client(struct service *service, const struct config *confi
         .faults = service->faults,
         .keyring = service->keyring,
         .one_connection = service->test != NULL ? &service->test->is_starting : NULL,
+        .may_be_clone = may_be_clone,
+        .clone_check_path = DUPLICATE_PATH,
     };
     enum errc code = node_identity_load(config->data, &client.own_node, err);
 
@@ -44,7 +47,7 @@ static bool is_rotating(void *arg, const char *account, const char *prefix) {
 
 enum errc other_regions_open(struct service *service, const struct config *config,
                              struct runner **runner, struct other_regions *ret, struct err *err) {
-    enum errc code = open_client(service, config, err);
+    enum errc code = open_client(service, config, &ret->may_be_clone, err);
 
     if (code == OK) {
         const struct shipper_options shipper = {

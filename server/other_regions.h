@@ -14,6 +14,8 @@ struct other_regions {
     _Atomic uint64_t client_calls;
     struct shipper *shipper; /* owned */
     struct cloud_regions *clouds;
+    /* The region's only node has moved, and has reached no peer since (server/duplicates.h). */
+    atomic_bool may_be_clone;
 };
 
 /* Creates the subsystems without starting any thread. Sets the fields `peers`, `regions`, `board`

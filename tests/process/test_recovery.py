@@ -366,6 +366,37 @@ def test_the_witness_reveals_a_clone_while_the_other_site_is_down():
         assert log_lines(cluster, "node.copy_stopped", EAST)
 
 
+def test_a_clone_that_has_started_unheard_stops_before_the_group_notices_it():
+    """If a peer heard of the clone's life, the original would count as restored, and would wait for the site that is still away."""
+    with deployment(has_faults=False) as cluster:
+        time.sleep(2)
+        with clone(cluster, EAST) as start:
+            cluster.kill(EUROPE)
+            cluster.pause(WEST)
+            copy = start()
+            time.sleep(2.5)
+            assert copy.poll() is None
+            cluster.resume(WEST)
+            expect_stop(copy)
+        time.sleep(12)
+        assert not log_lines(cluster, "node.overtaken", EAST)
+        write(cluster, EAST)
+
+
+def test_a_node_that_has_moved_while_its_peers_were_down_joins_them_again():
+    with deployment(has_faults=False) as cluster:
+        time.sleep(2)
+        for region in REGIONS:
+            cluster.kill(region)
+            (cluster.node_data(region) / "machine").write_text("0" * 16)
+        cluster.start(EAST, wait=False)
+        time.sleep(5)
+        assert "Failed to connect" in groups.run(cluster, EAST, "status").stdout
+        cluster.start(WEST, wait=False)
+        with within(10, "the first write"):
+            write(cluster, EAST)
+
+
 @pytest.mark.parametrize("is_stopped_first", [False, True])
 def test_the_original_outranks_a_clone_that_has_run_in_its_absence(is_stopped_first):
     with deployment(has_faults=False) as cluster:
