@@ -111,7 +111,7 @@ needs("cpio;iproute2;mount;qemu-user-static;python3-pip;python3-venv;softhsm2;op
 set(RELEASES_first_site 0.3.0 e472c3b1)
 set(RELEASES_monitoring 0.2.0)
 set(RELEASES_protect_access e472c3b1)
-set(RELEASES_upgrade 0.1.0 0.2.0 0.3.0)
+set(RELEASES_upgrade 0.1.0 0.2.0 0.3.0 0.4.0)
 
 # The folders that hold a file's cases or data.
 set(FILES_console tests/process/browser)

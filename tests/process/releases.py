@@ -7,7 +7,7 @@ import sys
 from programs import cached, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-RELEASES = {"0.1.0": "2492df2", "0.2.0": "dc661de1", "0.3.0": "da625082"}  # the oldest first
+RELEASES = {"0.1.0": "2492df2", "0.2.0": "dc661de1", "0.3.0": "da625082", "0.4.0": "f5f9fba3"}  # the oldest first
 PREVIOUS = list(RELEASES)[-1]
 UNNUMBERED, OF_LEVEL_12 = "4f649b06", "e472c3b1"  # these commits follow 0.3.0, and count as released too
 
