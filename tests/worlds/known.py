@@ -35,6 +35,11 @@ KNOWN = [
     Known("lost-key", "A member that has gone back to before a single-Region key of its own fails the reads of the secrets under that key, "
           "until the operator has given it another key.",
           "secret-kept", "before-key keyed !wrong-state", (1040012,)),
+
+    # Backups
+    Known("unacknowledged-namesake", "A member that was cut off backs up a user or secret whose creation was never acknowledged. An undo from "
+          "its backups then refuses the real item as a namesake.",
+          "undo", "repeated-namesake", (3003155,)),
 ]
 
 

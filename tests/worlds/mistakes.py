@@ -19,7 +19,7 @@ def once(fact, state, action, **members):
 
 def is_namesake(row, repeated):
     """A region that was cut off may have applied a try without an answer. Its backup then has an item that nobody else has ever had."""
-    return row["name"] in repeated and re.match(r"Another (user|secret)\b.* has this name", row["details"][0])
+    return row["name"] in repeated and re.match(r"Another (user|secret)\b.* has this name", row["details"][0]) is not None
 
 
 def has_everything(world, node, words, repeated):
@@ -28,8 +28,9 @@ def has_everything(world, node, words, repeated):
     if done.returncode not in (0, 1, 3) or '"changes"' not in done.stdout:
         return False
     rows = json.loads(done.stdout)["changes"]
-    if any(row["outcome"] == "refused" and not is_namesake(row, repeated) for row in rows):
-        world.report("undo", f"the plan at {node} refuses something: {done.stdout}")
+    if refused := [row for row in rows if row["outcome"] == "refused"]:
+        world.report("undo", f"the plan at {node} refuses something: {done.stdout}",
+                     ["repeated-namesake"] * all(is_namesake(row, repeated) for row in refused))
     return not {row["outcome"] for row in rows} & {"new", "refused"}
 
 
