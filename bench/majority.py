@@ -97,7 +97,7 @@ def measure_reads(store: Store, has_linearizable: bool) -> Figures:
 def measure_loss(store: Store, options: argparse.Namespace) -> Figures:
     before = store.wan.set(loss=options.loss / 100)
     figures = measure_load(store, 1, options, "loss") | measure_load(store, 256, options, "loss")
-    forwarded, lost, _ = (now - then for now, then in zip(store.wan.set(), before))
+    forwarded, lost, *_ = (now - then for now, then in zip(store.wan.set(), before))
     print(f"{lost} of {forwarded + lost} packets were lost")
     return figures
 

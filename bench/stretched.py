@@ -60,7 +60,9 @@ class Wan:
                    namespace=namespace)
 
     def set(self, loss: float = 0, isolated: int | None = None) -> list[int]:
-        """Loses this part of all packets, and every packet from and to one site. Returns the forwarded, lost and overflowed packets so far."""
+        """Loses this part of all packets, and every packet from and to one site.
+
+        Returns the forwarded, lost and overflowed packets so far, and the forwarded bytes."""
         assert self.forwarder.stdin is not None and self.forwarder.stdout is not None
         print(round(loss * 1e6), 0 if isolated is None else 1 << isolated, file=self.forwarder.stdin, flush=True)
         return [int(word) for word in self.forwarder.stdout.readline().split()]
@@ -176,13 +178,18 @@ class Store:
 
 
 class Group(Store):
-    """A failover group. Each request is signed for the region that receives it."""
+    """A failover group, or without options a protected account. Each request is signed for the region that receives it."""
 
-    def __init__(self, wan: Wan, keys: int, cluster: NetworkCluster, folder: str, options: tuple[str, ...]) -> None:
+    def __init__(self, wan: Wan, keys: int, cluster: NetworkCluster, folder: str, options: tuple[str, ...] = ()) -> None:
         super().__init__(wan, keys)
-        self.cluster, self.folder, self.name, self.is_automatic = cluster, folder, " ".join(options), "--automatic" in options
+        self.cluster, self.folder, self.name = cluster, folder, " ".join(options) or "a protected account"
+        self.is_automatic = not options or "--automatic" in options
         self.credentials = botocore.credentials.Credentials(cluster.access_key, cluster.secret_key)
-        groups.create(cluster, folder, folder + "/", options=options)
+        if options:
+            groups.create(cluster, folder, folder + "/", options=options)
+        else:
+            groups.command(cluster, REGIONS[0], "protect", "--yes")
+        self.group = folder if options else groups.command(cluster, REGIONS[0], "failover-group", "list")["groups"][0]["name"]
         self.load(0, "prepare", 256)
         self.lead(0)
 
@@ -220,10 +227,10 @@ class Group(Store):
         return str(response["SecretString"]) if response else None
 
     def lead(self, site: int) -> None:
-        groups.wait_settled(self.cluster, REGIONS[site], self.folder)
-        if groups.states(self.cluster, REGIONS[site], self.folder)[REGIONS[site]] != "primary":
-            assert groups.switchover(self.cluster, REGIONS[site], self.folder)["is_moved"]
-            groups.wait_settled(self.cluster, REGIONS[site], self.folder)
+        groups.wait_settled(self.cluster, REGIONS[site], self.group)
+        if groups.states(self.cluster, REGIONS[site], self.group)[REGIONS[site]] != "primary":
+            assert groups.switchover(self.cluster, REGIONS[site], self.group)["is_moved"]
+            groups.wait_settled(self.cluster, REGIONS[site], self.group)
 
     def lead_identities(self, site: int) -> None:
         if groups.wait_settled(self.cluster, REGIONS[site], "@identities")["primary"] != REGIONS[site]:
@@ -238,16 +245,23 @@ class Group(Store):
 
     def recover(self, site: int) -> None:
         if not self.is_automatic:
-            assert groups.failover(self.cluster, REGIONS[site], self.folder)["is_moved"]
+            assert groups.failover(self.cluster, REGIONS[site], self.group)["is_moved"]
 
 
 @contextlib.contextmanager
-def redoubt(wan: Wan, keys: int) -> Iterator[tuple[Group, Group]]:
-    """Yields a group with automatic failover and a group with `--acks 1`. They share three regions of one node."""
+def regions(wan: Wan) -> Iterator[NetworkCluster]:
+    """Yields three running regions of one node."""
     with NetworkCluster(REGIONS, wan.network) as cluster:
         cluster.start()
         for region in REGIONS[1:]:
             groups.wait_identities(cluster, region)
+        yield cluster
+
+
+@contextlib.contextmanager
+def redoubt(wan: Wan, keys: int) -> Iterator[tuple[Group, Group]]:
+    """Yields a group with automatic failover and a group with `--acks 1`, in the same regions."""
+    with regions(wan) as cluster:
         yield Group(wan, keys, cluster, "majority", ("--acks", "majority", "--automatic")), Group(wan, keys, cluster, "one", ("--acks", "1"))
 
 

@@ -6,8 +6,8 @@
  * The program creates the devices and prints "ready". A packet from any device goes to the device
  * whose IPv4 address is its destination. Each line "LOSS_PPM ISOLATED" on the standard input sets
  * the loss in parts per million, and a bit mask of the devices that lose all their packets. The
- * response is a line with the numbers of forwarded, randomly lost and overflowed packets so far.
- * The program ends with its standard input. */
+ * response is a line with the numbers of forwarded, randomly lost and overflowed packets so far,
+ * and the forwarded bytes with their IP headers. The program ends with its standard input. */
 #include "base/check.h"
 #include "bench/request.h"
 
@@ -48,7 +48,7 @@ struct wan {
     unsigned long loss_ppm, isolated;
     struct packet queue[QUEUE_PACKETS]; /* a ring; all packets have one delay, so it is in order */
     size_t first, n_queued;
-    unsigned long long forwarded, lost, overflowed;
+    unsigned long long forwarded, lost, overflowed, bytes;
 };
 
 static bool add_device(struct wan *wan, char *argument) {
@@ -113,6 +113,7 @@ static void write_due_packets(struct wan *wan) {
         if (!is_isolated(wan, packet) &&
             write(wan->fds[packet->to].fd, packet->data, packet->len) > 0) {
             wan->forwarded++;
+            wan->bytes += packet->len;
         }
         wan->first = (wan->first + 1) % QUEUE_PACKETS;
         wan->n_queued--;
@@ -129,7 +130,7 @@ static bool read_order(struct wan *wan) {
     }
     wan->loss_ppm = strtoul(line, &rest, 10);
     wan->isolated = strtoul(rest, NULL, 10);
-    (void)printf("%llu %llu %llu\n", wan->forwarded, wan->lost, wan->overflowed);
+    (void)printf("%llu %llu %llu %llu\n", wan->forwarded, wan->lost, wan->overflowed, wan->bytes);
     return fflush(stdout) == 0;
 }
 
