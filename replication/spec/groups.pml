@@ -24,6 +24,7 @@
  *   AVAILABLE    With TRUSTS_RESTARTS and after plain restarts, any two members that reach each other get
  *                a primary, and the other member gives receipts.
  *   CURRENT      A linearizable read shows every write that was acknowledged or read before it began.
+ *                With VOUCHES, the read may begin in another member, and reach a primary at any later time.
  *   CONFLICT     A state is replaced only by a descendant, or else it is kept as a conflict.
  *   IN_SYNC      A member whose cursor has passed a row, and that does not have the name pending,
  *                has the primary's state.
@@ -84,6 +85,12 @@
 #endif
 #ifndef READS
 #define READS 0 /* at most 1; with MAJORITY: a linearizable read, or a write that changes nothing */
+#endif
+#ifndef VOUCHES
+#define VOUCHES 0 /* with READS: the member that forwards the read vouches for its primary */
+#endif
+#ifndef PULLS_AHEAD
+#define PULLS_AHEAD 0 /* with 1, a member's delayed page for a candidate has only the last stamp */
 #endif
 #ifndef REBUILDS
 #define REBUILDS 0 /* at most 1, and only without RESTORES: a voter loses the group altogether */
@@ -267,6 +274,11 @@ typedef Ticket {
 Ticket ticket[WRITES + 1];
 byte reads;
 bool is_read_stale;
+#endif
+#if VOUCHES
+short vouched;          /* one more than the reign for which a member has vouched, or 0 */
+byte counted_at_vouch;  /* the read must show these writes */
+byte receipted[EPOCHS]; /* a member could have given a receipt for this stamp of the branch */
 #endif
 
 /* The next step. These variables are zero between steps. */
@@ -553,8 +565,6 @@ inline ticket_new(t, r, about) {
 
 /* An inherited state may never have been acknowledged, and then loses against a suspect state with a higher ballot. */
 inline group_barrier(r) {
-    reads++;
-    is_read_stale = (counted & writes_of[0] & ~ancestors[R(r).value[0]]) != 0;
     epoch_of_stamp(R(r).branch, R(r).stamp[0]);
 #ifndef PLANT_READ_WITHOUT_STAMP
     R(r).complete++;
@@ -564,6 +574,52 @@ inline group_barrier(r) {
     R(r).stamp[0] = (WITHOUT_TERM(taken[owner]) != WITHOUT_TERM(FOLLOWS(r)) -> R(r).complete : R(r).stamp[0]);
 #endif
     ticket_new(0, r, 0)
+}
+
+inline spec_acknowledge(t) {
+    assert(t || !is_read_stale || IS_ROLLBACK_MISSED); /* CURRENT */
+    counted = counted | ticket[t].shows;
+    ticket[t].branch = 0; ticket[t].stamp = 0; ticket[t].lowest = 0; ticket[t].name = 0; ticket[t].shows = 0
+}
+
+#ifdef PLANT_VOUCH_FOR_ANY_REIGN
+#define IS_VOUCHED_FOR(r) vouched
+#else
+#define IS_VOUCHED_FOR(r) (vouched == WITHOUT_TERM(FOLLOWS(r)) + 1)
+#endif
+#ifdef PLANT_VOUCH_CONFIRMS_INHERITED_STATE
+#define IS_INHERITED(r) 0
+#else
+#define IS_INHERITED(r) (WITHOUT_TERM(taken[owner]) != WITHOUT_TERM(FOLLOWS(r)))
+#endif
+#ifdef PLANT_VOUCH_CONFIRMS_UNSTORED_STATE
+#define HAS_RECEIPT(r) 1
+#else
+#define HAS_RECEIPT(r) (HAS(counted, R(r).value[0]) || receipted[R(r).branch] >= R(r).stamp[0])
+#endif
+
+/* The vouch takes the place of the barrier's stamp. A majority must still have the state, but may have reported it before the read. */
+inline spec_read(r) {
+    reads++;
+    is_read_stale = (counted & writes_of[0] & ~ancestors[R(r).value[0]]) != 0;
+#if VOUCHES
+    is_read_stale = (vouched -> (counted_at_vouch & writes_of[0] & ~ancestors[R(r).value[0]]) != 0 : is_read_stale);
+    epoch_of_stamp(R(r).branch, R(r).stamp[0]);
+    if
+    :: IS_VOUCHED_FOR(r) && !IS_INHERITED(r) ->
+        ticket_new(0, r, 0);
+        ticket[0].stamp = R(r).stamp[0];
+        if
+        :: HAS_RECEIPT(r) -> spec_acknowledge(0)
+        :: else
+        fi
+    :: else -> group_barrier(r)
+    fi;
+    vouched = 0;
+    counted_at_vouch = 0
+#else
+    group_barrier(r)
+#endif
 }
 
 #ifdef PLANT_RESTORED_MEMBER_ACKNOWLEDGES
@@ -585,7 +641,12 @@ inline group_barrier(r) {
 #define CONFIRMS(r, t) \
     (ticket[t].stamp && WITHOUT_TERM(taken[ticket[t].branch]) == WITHOUT_TERM(FOLLOWS(r)) && GIVES_RECEIPTS(r) && \
      R(r).complete >= ticket[t].stamp && STORES(r, t))
-#if HAS_ROLLBACKS
+#ifdef PLANT_RESTORED_MEMBER_VOUCHES
+#define group_may_vouch(r) (R(r).promised == FOLLOWS(r) && !IS_PRIMARY(r))
+#else
+#define group_may_vouch(r) GIVES_RECEIPTS(r)
+#endif
+#if HAS_ROLLBACKS && !defined(PLANT_MEMBER_ACKNOWLEDGES)
 #define IS_ACKNOWLEDGED(r, t) (ticket[t].stamp && HAS(m.receipts, t))
 #else
 #define IS_ACKNOWLEDGED(r, t) CONFIRMS(r, t)
@@ -594,12 +655,18 @@ inline group_barrier(r) {
 /* The primary may answer a request as soon as one other member can report that it has the state.
  * With rollbacks the receipt must really arrive, because it carries the member's moment. */
 inline group_ticket_check(r) {
+#if VOUCHES && !HAS_ROLLBACKS
+    i = R(r).branch;
+    receipted[i] = (GIVES_RECEIPTS(r) && !R(r).pending && R(r).complete > receipted[i] -> R(r).complete : receipted[i]);
+#endif
     for (i : 0 .. writes) {
         if
         :: IS_ACKNOWLEDGED(r, i) ->
-            assert(i || !is_read_stale || IS_ROLLBACK_MISSED); /* CURRENT */
-            counted = counted | ticket[i].shows;
-            ticket[i].branch = 0; ticket[i].stamp = 0; ticket[i].lowest = 0; ticket[i].name = 0; ticket[i].shows = 0
+#ifdef PLANT_MEMBER_ACKNOWLEDGES
+            /* The member answers the client itself. Its primary has the write, so the claims count it as an observer. */
+            observers = observers | (ERA(r) == LOST_ERA -> BIT(PRIMARY(FOLLOWS(r))) : 0);
+#endif
+            spec_acknowledge(i)
         :: else
         fi
     }
@@ -732,6 +799,7 @@ inline group_message_write(a, b, response) {
         m.is_last = 1;
         m.through = R(a).complete;
         EACH_NAME { m.through = (R(a).stamp[n] > m.through -> R(a).stamp[n] : m.through) }
+        m.after = (PULLS_AHEAD && step == REQUEST_DELAYED && !IS_PRIMARY(a) && m.through > m.after -> m.through - 1 : m.after);
         EACH_NAME {
             if
             :: step == PARTIAL_PAGE && R(a).stamp[n] > m.after && R(a).stamp[n] < m.through ->
@@ -797,7 +865,9 @@ inline group_hear_seen() {
 #ifndef PLANT_SEEN_IGNORED
     R(me).is_recovering = R(me).is_recovering || R(me).is_unconfirmed && restores && m.seen == LOST_ERA;
 #endif
+#ifndef PLANT_MEMBER_ACKNOWLEDGES /* without this claim, the search goes on to the lost write */
     assert(!is_in_doubt || !m.is_observer || R(me).is_recovering); /* NOTICED */
+#endif
     is_in_doubt = is_in_doubt && !m.is_observer
 }
 
@@ -879,6 +949,10 @@ inline group_merge() {
     fi;
 #if RESTORES
     R(me).declined = (m.declined > R(me).declined -> m.declined : R(me).declined);
+#endif
+#ifdef PLANT_MISSING_WRITE_MEANS_ROLLBACK
+    /* This rule would repair PLANT_MEMBER_ACKNOWLEDGES, but a plain restart looks the same. */
+    R(me).is_recovering = R(me).is_recovering || R(me).is_unconfirmed && m.is_response && R(m.from).value[0] > R(me).value[0];
 #endif
 #if HAS_ROLLBACKS
     group_hear_seen();
@@ -1075,6 +1149,12 @@ inline group_take_offer() {
     fi
 }
 
+#ifdef PLANT_PULLED_GAP_IGNORED
+#define LEAVES_GAP (!IS_CANDIDATE(me) && m.after > R(me).cursor)
+#else
+#define LEAVES_GAP (m.after > (IS_CANDIDATE(me) -> R(me).received[m.from] : R(me).cursor))
+#endif
+
 inline group_receive() {
     me = m.to;
 #if REBUILDS
@@ -1085,8 +1165,7 @@ inline group_receive() {
 #endif
     group_merge();
     if
-    :: m.has_page && m.branch == R(me).branch && m.promised == R(me).promised && !IS_PRIMARY(me) &&
-       m.after <= (IS_CANDIDATE(me) -> R(me).received[m.from] : R(me).cursor) ->
+    :: m.has_page && m.branch == R(me).branch && m.promised == R(me).promised && !IS_PRIMARY(me) && !LEAVES_GAP ->
         group_apply_page();
         group_take_offer()
     :: else
@@ -1184,6 +1263,7 @@ inline spec_check_available() {
 #define CONFIRM 24   /* a majority has answered, and the wait for the third member ends */
 #define REBUILD 25
 #define HEAL_PAIR 26 /* the actor stays cut off */
+#define VOUCH 27     /* a linearizable read begins in this member */
 
 inline spec_copy_member(target, source) {
     R(target).promised = R(source).promised; R(target).offer = R(source).offer;
@@ -1210,7 +1290,10 @@ inline spec_take_step() {
     :: step < WRITE -> spec_exchange()
     :: step == WRITE || step == WRITE + 1 -> secret_store(actor, step - WRITE)
 #if READS
-    :: step == READ -> group_barrier(actor)
+    :: step == READ -> spec_read(actor)
+#endif
+#if VOUCHES
+    :: step == VOUCH -> vouched = WITHOUT_TERM(FOLLOWS(actor)) + 1; counted_at_vouch = counted
 #endif
     :: step == SWITCHOVER -> commands++; switchovers++; R(actor).offer = NEW_EPOCH(actor, peer)
     :: step == FAILOVER -> commands++; before = NEW_EPOCH(actor, actor) | LIFE_AND_TERM(actor); group_promise(actor, before)
@@ -1303,6 +1386,11 @@ inline spec_tell() {
 #else
 #define MAY_TAKE_OVER (IS_CANDIDATE(actor) && HAS_QUORUM && !LACKS_COPY(actor) && !HEIR(actor))
 #endif
+#if VOUCHES
+#define IS_READ_DUE vouched /* the configurations without VOUCHES cover the reads that begin in the primary */
+#else
+#define IS_READ_DUE 1
+#endif
 #define MAY_WRITE (IS_PRIMARY(actor) && !R(actor).offer)
 
 inline spec_choose_step() {
@@ -1322,8 +1410,9 @@ inline spec_choose_step() {
            if
            :: step = WHOLE_PAGE
            :: step = RESPONSE_LOST
-           :: delays < DELAYS && !OLD_RESPONSE && (!EARLY_PAGE || HAS_ROWS(actor, peer) && !commands && !restores) -> step = REQUEST_DELAYED
-           :: delays < DELAYS && !EARLY_PAGE && (!OLD_RESPONSE || ERA(peer) == LOST_ERA && !commands) -> step = RESPONSE_DELAYED
+           :: delays < DELAYS && !OLD_RESPONSE && (!EARLY_PAGE || HAS_ROWS(actor, peer) && !commands && !restores) &&
+              (!PULLS_AHEAD || IS_PULLED_BY(actor, peer)) -> step = REQUEST_DELAYED
+           :: delays < DELAYS && !EARLY_PAGE && !PULLS_AHEAD && (!OLD_RESPONSE || ERA(peer) == LOST_ERA && !commands) -> step = RESPONSE_DELAYED
            fi
        :: NAMES > 1 && HAS_ROWS(actor, peer) -> step = PARTIAL_PAGE
        :: failures < FAILURES && HAS_ROWS(actor, peer) ->
@@ -1340,7 +1429,10 @@ inline spec_choose_step() {
     :: MAY_WRITE && writes < WRITES -> step = WRITE
     :: MAY_WRITE && writes < WRITES && NAMES > 1 && writes > 0 -> step = WRITE + 1
 #if READS
-    :: MAY_WRITE && reads < READS && R(actor).stamp[0] -> step = READ
+    :: MAY_WRITE && reads < READS && R(actor).stamp[0] && IS_READ_DUE -> step = READ
+#endif
+#if VOUCHES
+    :: reads < READS && !vouched && writes && group_may_vouch(actor) -> step = VOUCH
 #endif
     :: !MAY_WRITE && !LACKS_COPY(actor) && MAY_LEAD(actor) && FAILOVER_COMMANDS < FAILOVERS -> step = FAILOVER
     :: MAY_TAKE_OVER -> step = TAKE_OVER

@@ -4,7 +4,7 @@
     check.py names            every transition of each model is a function of the code, every constant one of its enums
     check.py WHAT CC          every state of the configuration WHAT, with the C compiler CC for the verifier that SPIN makes
     check.py planted CC       each planted bug of replication.pml is found
-    check.py SET_planted CC   each planted bug of a set is found: groups, recovery and witness (all in groups.pml), members, identities or doubt
+    check.py SET_planted CC   each planted bug of a set is found: groups, recovery, distance and witness (all in groups.pml), members, identities or doubt
 
 A claim that fails is told as the shortest way to it.
 """
@@ -21,6 +21,7 @@ GROUP_MODELS = {name: LINKS.with_name(f"{name}.pml") for name in ("groups", "mem
 
 TRUSTED = dict(MAJORITY=1, TRUSTS_RESTARTS=1)
 WITNESS = dict(MAJORITY=1, WITNESS=1)
+VOUCHED = dict(MAJORITY=1, READS=1, VOUCHES=1)
 
 # Each is as large as a few seconds allow, and large in another direction.
 CONFIGURATIONS = {
@@ -55,6 +56,8 @@ CONFIGURATIONS = {
     "groups_majority_reads": dict(MAJORITY=1, FAILOVERS=3, WRITES=2, READS=1),
     "groups_majority_late_pages": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2, DELAYS=1, EARLY_PAGE=1),
     "groups_majority_pipeline": dict(MAJORITY=1, FAILOVERS=1, NAMES=2, WRITES=3, DELAYS=1, EARLY_PAGE=1, PIPELINES=1),
+    "groups_pulls_ahead": dict(MAJORITY=1, FAILOVERS=1, NAMES=2, WRITES=3, DELAYS=1, PULLS_AHEAD=1),
+    "groups_vouches": dict(VOUCHED, FAILOVERS=1, WRITES=2),
     "groups_majority_elections": dict(MAJORITY=1, FAILOVERS=1, ELECTIONS=1, RESTORES=1, WRITES=1),
     "groups_power_cut": dict(TRUSTED, RESTARTS=3, FAILOVERS=1, WRITES=2, REACHABLE=2),
     "groups_rollback": dict(TRUSTED, RESTORES=1, WRITES=1),
@@ -78,6 +81,9 @@ BEYOND_CI = {
     "groups_rollback_late_messages": dict(TRUSTED, RESTORES=1, WRITES=1, DELAYS=1),
     "groups_rollback_late_receipt": dict(TRUSTED, RESTORES=1, FAILOVERS=1, WRITES=1, DELAYS=1, OLD_RESPONSE=1),
     "groups_rollback_heir": dict(TRUSTED, RESTORES=1, FAILURES=1, WRITES=2),
+    "groups_vouches_failovers": dict(VOUCHED, FAILOVERS=3, WRITES=2),
+    "groups_vouches_restore": dict(VOUCHED, FAILOVERS=1, RESTORES=1, WRITES=2),
+    "groups_vouches_rollback": dict(VOUCHED, TRUSTS_RESTARTS=1, FAILOVERS=1, RESTORES=1, WRITES=2),
     "groups_heir_pages": dict(RESTORES=1, FAILURES=2, NAMES=2, WRITES=2),
     "groups_rebuild_late_messages": dict(REBUILDS=1, WRITES=2, DELAYS=1),
     "groups_majority_rebuild": dict(MAJORITY=1, REBUILDS=1, FAILOVERS=1, WRITES=2),
@@ -161,6 +167,15 @@ RECOVERY_PLANTED = {
     "JOIN_ONLY_FROM_PRIMARY": "groups_rebuild",
     "RETURNING_MEMBER_VOTES": "groups_majority_rebuild",
 }
+DISTANCE_PLANTED = {
+    "VOUCH_FOR_ANY_REIGN": "groups_vouches",
+    "VOUCH_CONFIRMS_UNSTORED_STATE": "groups_vouches",
+    "VOUCH_CONFIRMS_INHERITED_STATE": "groups_vouches_failovers",
+    "RESTORED_MEMBER_VOUCHES": "groups_vouches_restore",
+    "PULLED_GAP_IGNORED": "groups_pulls_ahead",
+    "MEMBER_ACKNOWLEDGES": "groups_rollback_failover",
+    "MISSING_WRITE_MEANS_ROLLBACK": "groups_power_cut",
+}
 IDENTITIES_PLANTED = {
     "UNFINISHED_TRANSFER_COUNTS": "groups_identities",
     "PAGES_NOT_STAGED": "identities_deltas",
@@ -197,6 +212,7 @@ WITNESS_PLANTED = {
 DOUBT_PLANTED = dict.fromkeys(("ANY_PEER_RELEASES", "NEVER_RELEASED", "ANY_PEER_SETTLES", "RETURNED_GROUP_SETTLES", "ANSWER_BEFORE_JOIN",
                                "RESTART_FORGETS"), "doubt_losses")
 PLANTED_BY_COMMAND = {
+    "distance_planted": DISTANCE_PLANTED,
     "doubt_planted": DOUBT_PLANTED,
     "planted": PLANTED,
     "groups_planted": GROUPS_PLANTED,
