@@ -137,8 +137,15 @@ void response_send_bytes(struct exchange *exchange, int status, const char *cont
     exchange_reply(exchange, &answer);
 }
 
+void response_send_terse(struct exchange *exchange, int status, const void *data, size_t len) {
+    const struct http_response answer = {
+        .status = status, .body = data, .body_len = len, .is_terse = true};
+
+    exchange_reply(exchange, &answer);
+}
+
 void response_send_raw(struct exchange *exchange, const uint8_t *data, size_t len) {
-    response_send_bytes(exchange, 200, "application/octet-stream", data, len);
+    response_send_terse(exchange, 200, data, len);
 }
 
 void response_send_no_memory(struct exchange *exchange) {

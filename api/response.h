@@ -40,7 +40,9 @@ void response_send(struct exchange *exchange, bool raw, const struct world *worl
                    const struct response *response);
 /* A whole HTTP/1.1 response, with a Date; appended (look at out->failed). */
 void response_write(struct buf *out, int64_t now_ms, const struct response *response);
-/* The same of a whole response in bytes, which another node has made. */
+/* Answers another node with no header but the length. */
+void response_send_terse(struct exchange *exchange, int status, const void *data, size_t len);
+/* Calls response_send_terse with the status 200. */
 void response_send_raw(struct exchange *exchange, const uint8_t *data, size_t len);
 /* Finds a header in a whole response that another node has written. The value is followed by a line
  * end. Returns NULL if the header is missing. */

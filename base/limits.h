@@ -272,6 +272,8 @@ enum {
     LIMIT_PEER_CONNECTIONS =
         32, /* to one region: a burst of handshakes stays short; more calls wait */
     LIMIT_PEER_CONNECT_MS = 2000,
+    LIMIT_PEER_UNPOLLED_MS =
+        60 * 1000, /* a peer is polled this often although its position stays */
     LIMIT_PEER_CALL_MS = 20 * 1000,
     LIMIT_PEERS = 64,
     /* Names of other machines (net/resolver.h). While a name server is silent, each name
@@ -631,7 +633,10 @@ enum {
     LIMIT_GROUP_NEW_KEYS = 32, /* existing KMS keys that join a group in one command */
     LIMIT_GROUP_STEP = 256,    /* secrets that one command of a scan changes */
     LIMIT_GROUP_HEARTBEAT_MS = 3000,
-    LIMIT_GROUP_SILENCE_MS = 7000,  /* two missed heartbeats and a margin */
+    LIMIT_GROUP_SILENCE_MS = 7000, /* two missed heartbeats and a margin */
+    /* An idle leader commits the heartbeats of other regions after this long. A backup's times of
+     * contact are older by so much, which must stay below STALE_MS in server/cli/backup_past.c. */
+    LIMIT_DEFERRAL_MS = 20 * 1000,
     LIMIT_GROUP_ANSWER_MS = 1500,   /* the wait for the other members after a restart or failover */
     LIMIT_GROUP_BARRIER_NAMES = 20, /* BatchGetSecretValue returns at most so many secrets */
     LIMIT_GROUP_HANDOVER_MS = 60000, /* the wait of a switchover for a backlog or a rotation */

@@ -31,6 +31,8 @@ struct partner {
     char name[LIMIT_REGION_NAME + 1];
     uint64_t failing_since_ms;
     uint64_t waiting_since_ms;
+    uint32_t position; /* peer_regions_position before the last page, if that page was the end */
+    uint64_t asked_ms;
 };
 
 /* --- calls and commands --- */
@@ -220,7 +222,8 @@ static bool take_page(const struct service *service, struct partner *partner,
     return true;
 }
 
-static void take_answer(const struct service *service, struct partner *partner,
+/* Returns true if the peer's page has been taken. */
+static bool take_answer(const struct service *service, struct partner *partner,
                         const struct peer_call *call, const Redoubt__AccessKeyUseHead *head,
                         bool *ret_has_more) {
     const Redoubt__AccessKeyUseSource *stored = access_key_use_source(head, partner->name);
@@ -236,8 +239,10 @@ static void take_answer(const struct service *service, struct partner *partner,
         page = redoubt__access_key_use_page__unpack(&memory.allocator, call->response.len,
                                                     call->response.data);
     }
-    if (page != NULL && texts_are_equal(page->region, partner->name) &&
-        take_page(service, partner, &known, page, ret_has_more)) {
+    const bool is_taken = page != NULL && texts_are_equal(page->region, partner->name) &&
+                          take_page(service, partner, &known, page, ret_has_more);
+
+    if (is_taken) {
         partner->failing_since_ms = 0;
     } else if (has_lasted(service, &partner->failing_since_ms, SILENT_MS) &&
                !texts_are_equal(known.lacks, partner->name)) {
@@ -246,14 +251,23 @@ static void take_answer(const struct service *service, struct partner *partner,
         (void)store(service, &command); /* the next turn tries again */
     }
     redoubt__access_key_use_page__free_unpacked(page, &memory.allocator);
+    return is_taken;
 }
 
 /* Returns true if the peer has more pages. */
 static bool copy_page(struct job *job, const struct service *service, struct partner *partner) {
     Redoubt__AccessKeyUseAsk ask = REDOUBT__ACCESS_KEY_USE_ASK__INIT;
     Redoubt__AccessKeyUseHead *head = NULL;
+    const uint64_t now_ms = job_now_ms(job);
+    const uint32_t position = peer_regions_position(service->regions, partner->name, now_ms);
     bool has_more = false;
 
+    if (position != 0 && position == partner->position &&
+        now_ms - partner->asked_ms < LIMIT_PEER_UNPOLLED_MS) {
+        return false;
+    }
+    partner->position = 0;
+    partner->asked_ms = now_ms;
     if (!read_head(service, &head)) {
         partner->failing_since_ms = partner->waiting_since_ms = 0;
         return false;
@@ -265,8 +279,9 @@ static bool copy_page(struct job *job, const struct service *service, struct par
     ask.revision = source != NULL ? source->revision : 0;
     struct peer_call *call = call_new(partner->name, KEY_USES_PATH, REGION_CALL_MS, &ask.base);
 
-    if (job_call(job, &call, 1)) {
-        take_answer(service, partner, call, head, &has_more);
+    if (job_call(job, &call, 1) && take_answer(service, partner, call, head, &has_more) &&
+        !has_more) {
+        partner->position = position;
     }
     peer_call_free(call);
     redoubt__access_key_use_head__free_unpacked(head, NULL);

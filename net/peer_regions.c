@@ -374,6 +374,8 @@ static void keep_current(struct table *from, struct table *to) {
         if (former != NULL && peer_region_can_be_called(former)) {
             entry->probes = former->probes;
             entry->arrival = former->arrival;
+            entry->position = former->position;
+            entry->position_ms = former->position_ms;
         }
         if (former != NULL && former->all != NULL && entry->all != NULL) {
             address_at(former->all, former->current, address);
@@ -566,6 +568,28 @@ void peer_regions_note_arrival(struct peer_regions *regions, const char *name,
 
     if (entry != NULL) {
         entry->arrival = *arrival;
+    }
+    CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+}
+
+uint32_t peer_regions_position(struct peer_regions *regions, const char *name, uint64_t now_ms) {
+    CHECK(pthread_mutex_lock(&regions->lock) == 0);
+    const struct peer_region *entry = table_find(regions->table, name);
+    const uint32_t position =
+        entry != NULL && now_ms < entry->position_ms + LIMIT_DIRECTORY_ASK_MS ? entry->position : 0;
+
+    CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+    return position;
+}
+
+void peer_regions_note_position(struct peer_regions *regions, const char *name, uint32_t position,
+                                uint64_t now_ms) {
+    CHECK(pthread_mutex_lock(&regions->lock) == 0);
+    struct peer_region *entry = table_find(regions->table, name);
+
+    if (entry != NULL) {
+        entry->position = position;
+        entry->position_ms = now_ms;
     }
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
 }

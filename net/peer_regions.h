@@ -83,6 +83,8 @@ struct peer_region {
     uint64_t quiet_until_ms; /* see peer_regions_may_wait_for(); 0: the region answers */
     struct peer_probes probes;
     struct peer_arrival arrival;
+    uint32_t position;    /* see peer_regions_position() */
+    uint64_t position_ms; /* when it was reported */
     bool is_invited;
     /* Only this generation of the site is called, and served (crypto/tls/tls.h). */
     uint64_t generation, configured_generation;
@@ -157,6 +159,14 @@ void peer_regions_note_probes(struct peer_regions *regions, const char *name,
                               const struct peer_probes *probes);
 void peer_regions_note_arrival(struct peer_regions *regions, const char *name,
                                const struct peer_arrival *arrival);
+
+/* A region that shares a failover group reports a *position* in its answers to the detector's
+ * probes. The position changes with the region's state, so a poll of an unchanged position would
+ * bring the same answer again. Returns 0 unless the region has reported one within the last second.
+ */
+uint32_t peer_regions_position(struct peer_regions *regions, const char *name, uint64_t now_ms);
+void peer_regions_note_position(struct peer_regions *regions, const char *name, uint32_t position,
+                                uint64_t now_ms);
 
 /* The first peer behind `after` in order of names ("": of all); "" when there is none. */
 void peer_regions_next(struct peer_regions *regions, const char *after,

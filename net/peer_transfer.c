@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
+enum { SMALL_BODY_MAX = 1024 };
+
 struct link transfer_link(const struct transfer *transfer) {
     return link_faults_find(transfer->faults, transfer->call->region, transfer->call->node);
 }
@@ -34,6 +36,12 @@ static size_t take_head(char *data, size_t size, size_t n, void *arg) {
         return 0;
     }
     return size * n;
+}
+
+/* A small body shares a packet with the head. libcurl may then repeat the request by itself, so a
+ * call that must be sent only once always uses give_body. */
+static const uint8_t *small_body(const struct peer_call *call) {
+    return !call->send_once && call->body.len <= SMALL_BODY_MAX ? call->body.data : NULL;
 }
 
 /* The body, straight from the call. There is no way back on purpose: when a kept connection breaks
@@ -110,6 +118,7 @@ static int note_begin(void *arg, char *local_ip, char *remote_ip, int local_port
         return CURL_PREREQFUNC_ABORT;
     }
     transfer->is_begun = true;
+    transfer->sent = small_body(transfer->call) != NULL ? transfer->call->body.len : transfer->sent;
     transfer->begun_ms = world_mono_ms(world_system());
     if (transfer->faults != NULL) {
         const struct link link = transfer_link(transfer);
@@ -213,11 +222,14 @@ void transfer_clear(struct transfer *transfer) {
 }
 
 /* The head fields of one call. "Expect:" without a value takes curl's own away: waiting for a 100
- * would cost a round. */
+ * would cost a round. Headers that only state HTTP's defaults are left out too, because they would
+ * be a good part of an idle deployment's traffic. */
 static bool transfer_set_headers(struct transfer *transfer, const char *content_type) {
     char line[256];
     struct curl_slist *list;
-    int len = snprintf(line, sizeof(line), "Content-Type: %s", content_type);
+    int len = strcmp(content_type, "application/octet-stream") == 0
+                  ? snprintf(line, sizeof(line), "Content-Type:")
+                  : snprintf(line, sizeof(line), "Content-Type: %s", content_type);
 
     if (len < 0 || (size_t)len >= sizeof(line)) {
         return false;
@@ -227,6 +239,10 @@ static bool transfer_set_headers(struct transfer *transfer, const char *content_
         return false;
     }
     list = curl_slist_append(transfer->headers, "Expect:");
+    list = list != NULL ? curl_slist_append(transfer->headers, "Accept:") : NULL;
+    if (list != NULL && transfer->call->is_probe) { /* TLS has named the peer already */
+        list = curl_slist_append(transfer->headers, "Host: redoubt");
+    }
     if (list != NULL && transfer->call->proof[0] != '\0') {
         (void)snprintf(line, sizeof(line), NODE_PROOF_HEADER ": %s", transfer->call->proof);
         list = curl_slist_append(transfer->headers, line);
@@ -288,6 +304,7 @@ bool transfer_set_call(struct transfer *transfer, struct peer_call *call) {
     transfer->turn = (struct peer_turn){.wanted = call->address};
     transfer->deadline_ms = world_mono_ms(world_system()) + timeout_ms;
     return transfer_set_headers(transfer, call->content_type) &&
+           curl_easy_setopt(transfer->easy, CURLOPT_POSTFIELDS, small_body(call)) == CURLE_OK &&
            curl_easy_setopt(transfer->easy, CURLOPT_POST, 1L) == CURLE_OK &&
            curl_easy_setopt(transfer->easy, CURLOPT_POSTFIELDSIZE_LARGE,
                             (curl_off_t)call->body.len) == CURLE_OK;

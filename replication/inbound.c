@@ -466,6 +466,12 @@ static enum errc make_proposal(struct work *work, struct proposal **ret, struct 
         return err_default(err, ERR_NO_MEMORY);
     }
     proposal->is_backlog = true; /* clients of this region go first */
+    /* An empty batch without a watermark asks whether this region can commit. */
+    if (work->wire->n_items == 0 && (work->is_group || command.has_complete_ms) &&
+        (receive.page == NULL || receive.page->after == receive.page->through)) {
+        proposal->heartbeat_stream = wire_heartbeat_stream(
+            proposal->type, work->is_group ? receive.report->id : 0, command.from_region);
+    }
     *ret = proposal;
     return OK;
 }

@@ -601,8 +601,9 @@ void shipper_hurry_directory(struct shipper *shipper) {
     ship_wake(shipper);
 }
 
-int shipper_answer_probe(struct shipper *shipper, const char *from, struct buf *out) {
-    return group_detector_answer(shipper->detector, from, out);
+int shipper_answer_probe(struct shipper *shipper, const char *from, uint32_t known,
+                         struct buf *out) {
+    return group_detector_answer(shipper->detector, from, known, out);
 }
 
 void shipper_read_verdict(struct shipper *shipper, struct region_verdict *ret) {

@@ -66,7 +66,8 @@ struct held_changes *shipper_held_changes(const struct shipper *shipper);
 /* Makes the leader ask the home for new identities now. Any thread may call this function. */
 void shipper_hurry_directory(struct shipper *shipper);
 /* See group_detector_answer in replication/groups/group_detector.h. */
-int shipper_answer_probe(struct shipper *shipper, const char *from, struct buf *out);
+int shipper_answer_probe(struct shipper *shipper, const char *from, uint32_t known,
+                         struct buf *out);
 /* Reports whether this region keeps up with each group (see struct region_verdict). Only the
  * region's leader knows that, and other nodes get no rows. Any thread may call this function. */
 void shipper_read_verdict(struct shipper *shipper, struct region_verdict *ret);

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/wipe.h"
+#include "storage/engine/key.h"
 
 #include <string.h>
 
@@ -97,4 +98,10 @@ enum errc wire_read_verdicts(struct wire_memory *memory, const uint8_t *data, si
     }
     *ret = verdicts;
     return OK;
+}
+
+uint64_t wire_heartbeat_stream(unsigned type, uint64_t id, const char *region) {
+    const uint64_t numbers[] = {type, id, key_hash(0, region, strlen(region))};
+
+    return key_hash(0, numbers, sizeof(numbers)) | 1;
 }

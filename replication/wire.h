@@ -20,7 +20,7 @@ enum { WIRE_LEVEL = 2, WIRE_LEVEL_OF_PARTS = 2 };
 enum { WIRE_REPORT_MAX = 1024 * 1024 };
 
 #define WIRE_PATH         "/v1/replicate"
-#define WIRE_CONTENT_TYPE "application/x-protobuf"
+#define WIRE_CONTENT_TYPE "application/octet-stream"
 
 /* A protobuf allocator with a budget. Must not move while a message lives from it. */
 struct wire_memory {
@@ -49,5 +49,9 @@ MUSTCHECK enum errc wire_read_batch(struct wire_memory *memory, const uint8_t *d
                                     Redoubt__WireBatch **ret);
 MUSTCHECK enum errc wire_read_verdicts(struct wire_memory *memory, const uint8_t *data, size_t len,
                                        Redoubt__WireVerdicts **ret);
+
+/* Returns a value for proposal.heartbeat_stream. `type` is the command's, and `id` names a failover
+ * group or is 0. */
+uint64_t wire_heartbeat_stream(unsigned type, uint64_t id, const char *region);
 
 #endif

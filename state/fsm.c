@@ -7,6 +7,7 @@
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/lives.h"
 #include "storage/recent_changes.h"
+#include "storage/soft_state.h"
 #include "storage/txn.h"
 
 #include <stdio.h>
@@ -195,27 +196,52 @@ static unsigned region_level(struct fsm *fsm) {
     return fsm->level;
 }
 
+static struct apply_context context_at(struct fsm *fsm, uint64_t index, unsigned place) {
+    struct apply_context context = {
+        .region = fsm->region, .level = region_level(fsm), .seq = index << SEQ_PLACE_BITS | place};
+
+    if (context.level >= LEVEL_OF_LIVES) {
+        context.revisions = fsm->revisions;
+        context.generations = fsm->generations;
+    }
+    return context;
+}
+
+/* The command runs at the applied index, so its response names no log position that may be lost. */
+Redoubt__Result *fsm_rehearse(struct fsm *fsm, const uint8_t *data, size_t len) {
+    Redoubt__Result *result = NULL;
+    size_t used = 0;
+
+    if (!fsm_has_region(fsm)) {
+        return NULL;
+    }
+    const struct apply_context context = context_at(fsm, fsm->applied, 0);
+
+    txn_begin_rehearsal(fsm->txn);
+    const enum errc code = command_apply(fsm->txn, &context, data, len, &used, &result);
+
+    if (!txn_end_rehearsal(fsm->txn) || code != OK || result->code != OK) {
+        command_result_free(result);
+        return NULL;
+    }
+    return result;
+}
+
 static void apply_commands(struct fsm *fsm, uint64_t index, const struct core_entry *entry) {
     size_t at = 0;
     unsigned place = 0;
 
     while (at < entry->len) {
-        struct apply_context context = {.region = fsm->region,
-                                        .level = region_level(fsm),
-                                        .seq = index << SEQ_PLACE_BITS | place};
+        const struct apply_context context = context_at(fsm, index, place);
         Redoubt__Result *result = NULL;
         size_t used = 0;
-        enum errc code;
-
-        if (context.level >= LEVEL_OF_LIVES) {
-            context.revisions = fsm->revisions;
-            context.generations = fsm->generations;
-        }
-        code = command_apply(fsm->txn, &context, entry->data + at, entry->len - at, &used, &result);
+        const enum errc code =
+            command_apply(fsm->txn, &context, entry->data + at, entry->len - at, &used, &result);
 
         if (code != OK) {
             stop_before_fork(code, index, place);
         }
+        metric_add_at(METRIC_FSM_COMMANDS, envelope_type(entry->data + at), 1);
         keep_result(fsm, index, place, result);
         if (envelope_type(entry->data + at) == COMMAND_SET_LEVEL ||
             envelope_type(entry->data + at) == COMMAND_REGION_INIT) {

@@ -55,4 +55,8 @@ struct fsm_callbacks {
 void fsm_apply(struct fsm *fsm, uint64_t first, const struct core_entry *entries, size_t n,
                const struct fsm_callbacks *callbacks);
 
+/* Runs one enveloped heartbeat without committing it. Returns its owned result if it succeeds and
+ * changes only soft fields (storage/soft_state.h). Otherwise returns NULL, and has no effect. */
+Redoubt__Result *fsm_rehearse(struct fsm *fsm, const uint8_t *data, size_t len);
+
 #endif

@@ -187,14 +187,22 @@ void changes_write(const struct changes *changes, rocksdb_writebatch_t *batch,
     free(sorted);
 }
 
+bool changes_row(const struct changes *changes, size_t place, enum family family,
+                 struct hot_row *ret) {
+    const struct change *change = &changes->items[place];
+    const uint8_t *key = key_of(changes, change);
+
+    *ret = (struct hot_row){family, key, change->key_len,
+                            change->kind == CHANGE_PUT ? key + change->key_len : NULL,
+                            change->value_len};
+    return change->kind != CHANGE_NONE;
+}
+
 void changes_announce(const struct changes *changes, enum family family, struct hot_records *hot) {
+    struct hot_row row;
+
     for (size_t i = 0; i < changes->n; i++) {
-        const struct change *change = &changes->items[i];
-        const uint8_t *key = key_of(changes, change);
-        const struct hot_row row = {family, key, change->key_len,
-                                    change->kind == CHANGE_PUT ? key + change->key_len : NULL,
-                                    change->value_len};
-        if (change->kind != CHANGE_NONE && row_is_hot(family, key)) {
+        if (changes_row(changes, i, family, &row) && row_is_hot(family, row.key)) {
             hot_change(hot, &row);
         }
     }

@@ -52,6 +52,11 @@ void changes_delete(struct changes *changes, const void *key, size_t key_len,
 MUSTCHECK bool changes_find(const struct changes *changes, const struct key *key,
                             const uint8_t **ret_data, size_t *ret_len);
 
+/* Describes the change at `place`, whose `data` is NULL for a deletion. Returns false if that
+ * change was taken back. */
+bool changes_row(const struct changes *changes, size_t place, enum family family,
+                 struct hot_row *ret);
+
 /* Appends them to the batch. */
 void changes_write(const struct changes *changes, rocksdb_writebatch_t *batch,
                    rocksdb_column_family_handle_t *family);

@@ -49,11 +49,14 @@ static bool find(struct txn *txn, const char *account, uint64_t seq, struct inde
 }
 
 static bool has_links(struct txn *txn, const char *account, const char *name) {
-    struct key prefix;
+    struct key space, prefix;
     bool has = false;
 
+    key_begin(&space, KEY_SPACE_LINK);
     CHECK(key_link_prefix(&prefix, account, name));
-    if (scan_any(&txn->view, &prefix, &has) != OK) {
+    /* A region without links needs no scan, which would be a fifth of the cost of a new secret. */
+    if (!scan_is_before_first(&txn->view, &space, &prefix) &&
+        scan_any(&txn->view, &prefix, &has) != OK) {
         storage_die("reading the state", ERR_IO, "");
     }
     return has;

@@ -31,6 +31,7 @@ struct txn *txn_new(struct engine *engine) {
     txn->view = (struct view){.engine = engine,
                               .options = engine->read,
                               .changes = txn->changes,
+                              .dead = &txn->dead,
                               .hot_epoch = HOT_LATEST};
     buf_init(&txn->record, LIMIT_RECORD);
     buf_init(&txn->recent, RECENT_ROW_BYTES);
@@ -46,6 +47,14 @@ static void dirty_clear(struct txn *txn) {
     txn->n_due = 0;
     buf_reset(&txn->recent);
     txn->has_group_changes = txn->has_group_writes = false;
+}
+
+void txn_discard(struct txn *txn) {
+    for (size_t i = 0; i < FAMILY_COUNT; i++) {
+        changes_reset(&txn->changes[i]);
+    }
+    txn->dead.n = 0; /* the rows that were deleted exist again */
+    dirty_clear(txn);
 }
 
 void txn_free(struct txn *txn) {
@@ -71,6 +80,9 @@ const struct view *txn_view(struct txn *txn) {
 
 void txn_change_put(struct txn *txn, enum family family, const struct key *key, const void *value,
                     size_t len) {
+    if (family == FAMILY_STATE) {
+        dead_ranges_put(&txn->dead, key);
+    }
     changes_put(&txn->changes[family], key->data, key->len, value, len);
 }
 

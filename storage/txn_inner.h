@@ -11,6 +11,7 @@ struct txn {
     struct changes changes[FAMILY_COUNT];
     rocksdb_writebatch_t *batch; /* what is being written; empty in between */
     struct view view;
+    struct dead_ranges dead;
     struct buf record; /* the one being packed */
     struct buf recent; /* the row of the present log entry (storage/recent_changes.h) */
     char **dirty;      /* regions, owned */
@@ -20,6 +21,9 @@ struct txn {
     size_t n_due;          /* may be more: then they are not all in `due` */
     bool has_group_changes, has_group_writes;
 };
+
+/* Forgets all changes. */
+void txn_discard(struct txn *txn);
 
 /* Changes of one key, in the batch to come. */
 void txn_change_put(struct txn *txn, enum family family, const struct key *key, const void *value,

@@ -121,18 +121,50 @@ void view_release(struct held *held) {
     *held = (struct held){.data = NULL};
 }
 
+enum errc view_hold_soft(const struct view *view, const struct key *key, struct held *ret) {
+    const enum errc code = view_hold(view, FAMILY_STATE, key, ret);
+
+    if (code != OK || ret->data == NULL || (view->changes != NULL && !view->is_rehearsal)) {
+        return code;
+    }
+    const struct hot_row stored = {FAMILY_STATE, key->data, key->len, ret->data, ret->len};
+    size_t len = 0;
+    uint8_t *newer = soft_rows_find(view->engine->soft, &stored, &len);
+
+    if (newer != NULL) {
+        view_release(ret);
+        *ret = (struct held){.data = newer, .len = len, .copy = newer};
+    }
+    return OK;
+}
+
+/* Releases `held`. `code` is the outcome of holding it. */
+static void *unpack_held(const struct view *view, struct held *held, enum errc code,
+                         enum record_kind kind, enum errc *ret_code) {
+    ProtobufCMessage *message = NULL;
+
+    if (code == OK && held->data != NULL) {
+        code = record_unpack(kind, held->data, held->len, &message);
+    }
+    view_release(held);
+    *ret_code = view_outcome(view, code, "reading a record");
+    return message;
+}
+
 void *view_get(const struct view *view, bool has_key, const struct key *key, enum record_kind kind,
                enum errc *ret_code) {
     struct held held = {.data = NULL};
-    ProtobufCMessage *message = NULL;
-    enum errc code = has_key ? view_hold(view, FAMILY_STATE, key, &held) : OK;
+    const enum errc code = has_key ? view_hold(view, FAMILY_STATE, key, &held) : OK;
 
-    if (code == OK && held.data != NULL) {
-        code = record_unpack(kind, held.data, held.len, &message);
-    }
-    view_release(&held);
-    *ret_code = view_outcome(view, code, "reading a record");
-    return message;
+    return unpack_held(view, &held, code, kind, ret_code);
+}
+
+void *view_get_soft(const struct view *view, bool has_key, const struct key *key,
+                    enum record_kind kind, enum errc *ret_code) {
+    struct held held = {.data = NULL};
+    const enum errc code = has_key ? view_hold_soft(view, key, &held) : OK;
+
+    return unpack_held(view, &held, code, kind, ret_code);
 }
 
 enum errc view_secret(const struct view *view, const char *account, const char *name,
@@ -231,7 +263,7 @@ enum errc view_watermark(const struct view *view, const char *region, Redoubt__W
     struct key key;
     enum errc code;
 
-    *ret = view_get(view, key_watermark(&key, region), &key, RECORD_WATERMARK, &code);
+    *ret = view_get_soft(view, key_watermark(&key, region), &key, RECORD_WATERMARK, &code);
     return code;
 }
 

@@ -11,13 +11,26 @@
 
 struct changes;
 
+/* No row of the state has a key from `from` up to, but not including, `to`. */
+struct dead_range {
+    struct key prefix, from, to;
+};
+
+/* The ranges that scan_begin_queue has last stepped over. */
+struct dead_ranges {
+    struct dead_range items[4];
+    size_t n, next;
+};
+
 struct view {
     struct engine *engine;
     const rocksdb_snapshot_t *snapshot; /* NULL over a transaction: nobody else writes the state */
     uint64_t hot_epoch;                 /* of the hot records */
     rocksdb_readoptions_t *options;
     const struct changes *changes; /* the transaction's, one a family; NULL over the database */
+    struct dead_ranges *dead;      /* the transaction's; NULL over the database */
     bool spares_cache;
+    bool is_rehearsal; /* the transaction will not be committed (storage/soft_state.h) */
 };
 
 /* Apply must not fail, and what is wrong with the store will be wrong at the next try too. */
@@ -37,12 +50,18 @@ struct held {
 
 MUSTCHECK enum errc view_hold(const struct view *view, enum family family, const struct key *key,
                               struct held *ret);
+/* Holds a row of the state with its latest soft fields, unless a command is being applied. */
+MUSTCHECK enum errc view_hold_soft(const struct view *view, const struct key *key,
+                                   struct held *ret);
 void view_release(struct held *held);
 
 /* Returns an owned record of the state, or NULL if it does not exist. Pass false as `has_key` if
  * the key could not be built, since nothing can be stored under such a key. */
 void *view_get(const struct view *view, bool has_key, const struct key *key, enum record_kind kind,
                enum errc *ret_code);
+/* Works like view_get, with the soft fields of view_hold_soft. */
+void *view_get_soft(const struct view *view, bool has_key, const struct key *key,
+                    enum record_kind kind, enum errc *ret_code);
 /* Reads a record that holds one u64. *ret is 0 if the record does not exist. */
 MUSTCHECK enum errc view_number(const struct view *view, const struct key *key,
                                 enum record_kind kind, const char *doing, uint64_t *ret);
@@ -88,8 +107,18 @@ MUSTCHECK void *scan_message(struct scan *scan, enum record_kind kind);
 /* From the first key of the state at or behind `from` (NULL: the prefix itself). */
 void scan_begin(struct scan *scan, const struct view *view, const struct key *prefix,
                 const struct key *from);
-/* The same over any family and in both directions: descending, from the last key at or before
- * `from` (NULL: from the last one). */
+/* Works like scan_begin, for rows that successive commands delete from the front. Each scan would
+ * step over RocksDB's tombstones of all earlier ones, so a transaction remembers where they end. */
+void scan_begin_queue(struct scan *scan, const struct view *view, const struct key *prefix,
+                      const struct key *from);
+/* Returns true if `prefix` lies before the first row of its key space, and so has no rows. Most
+ * calls need no scan. The view must be a transaction's. */
+bool scan_is_before_first(const struct view *view, const struct key *space,
+                          const struct key *prefix);
+/* Shortens the ranges into which a row with this key falls. */
+void dead_ranges_put(struct dead_ranges *dead, const struct key *key);
+/* The same as scan_begin over any family and in both directions: descending, from the last key at
+ * or before `from` (NULL: from the last one). */
 void scan_begin_in(struct scan *scan, const struct view *view, enum family family,
                    const struct key *prefix, const struct key *from, bool descending);
 /* Borrowed until the next step. False at the end, and on an error that scan_end returns. */

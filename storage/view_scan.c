@@ -13,6 +13,68 @@ void scan_begin(struct scan *scan, const struct view *view, const struct key *pr
     scan_begin_in(scan, view, FAMILY_STATE, prefix, from, false);
 }
 
+static int compare_keys(const struct key *a, const struct key *b) {
+    return key_compare(a->data, a->len, b->data, b->len);
+}
+
+static struct dead_range *range_under(struct dead_ranges *dead, const struct key *prefix) {
+    for (size_t i = 0; i < dead->n; i++) {
+        if (compare_keys(&dead->items[i].prefix, prefix) == 0) {
+            return &dead->items[i];
+        }
+    }
+    const size_t at = dead->n < ARRAY_LEN(dead->items) ? dead->n++ : dead->next++ % dead->n;
+
+    dead->items[at] = (struct dead_range){.prefix = *prefix};
+    return &dead->items[at];
+}
+
+void scan_begin_queue(struct scan *scan, const struct view *view, const struct key *prefix,
+                      const struct key *from) {
+    struct dead_range *range = view->dead != NULL ? range_under(view->dead, prefix) : NULL;
+    const struct key *start = from != NULL ? from : prefix;
+    const uint8_t *first;
+    size_t len;
+
+    scan_begin(scan, view, prefix,
+               range != NULL && compare_keys(&range->from, start) == 0 ? &range->to : start);
+    if (range == NULL) {
+        return;
+    }
+    range->from = *start;
+    range->to = scan->end;
+    if (scan_get(scan, &first, &len)) {
+        CHECK(len <= KEY_MAX);
+        memcpy(range->to.data, first, len);
+        range->to.len = len;
+    }
+}
+
+bool scan_is_before_first(const struct view *view, const struct key *space,
+                          const struct key *prefix) {
+    const struct dead_range *range = range_under(view->dead, space);
+    struct key end;
+
+    if (range->to.len == 0) {
+        struct scan scan;
+
+        scan_begin_queue(&scan, view, space, NULL);
+        CHECK(scan_outcome(&scan, "finding the first row") == OK);
+    }
+    key_prefix_end(&end, prefix);
+    return compare_keys(&end, &range->to) <= 0;
+}
+
+void dead_ranges_put(struct dead_ranges *dead, const struct key *key) {
+    for (size_t i = 0; i < dead->n; i++) {
+        struct dead_range *range = &dead->items[i];
+
+        if (compare_keys(key, &range->to) < 0 && compare_keys(key, &range->from) >= 0) {
+            range->to = *key;
+        }
+    }
+}
+
 void scan_begin_in(struct scan *scan, const struct view *view, enum family family_of,
                    const struct key *prefix, const struct key *from, bool descending) {
     rocksdb_column_family_handle_t *family = view->engine->families[family_of];

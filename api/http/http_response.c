@@ -105,7 +105,7 @@ void http_response_head(struct buf *out, const struct http_response *response,
     buf_append_u8(out, ' ');
     buf_append_str(out, status_reason(response->status));
     buf_append_str(out, "\r\n");
-    buf_append_str(out, date_line);
+    buf_append_str(out, response->is_terse ? "" : date_line);
     if (response->content_type != NULL) {
         buf_append_str(out, "Content-Type: ");
         buf_append_str(out, response->content_type);
@@ -118,7 +118,9 @@ void http_response_head(struct buf *out, const struct http_response *response,
         append_number(out, response->body_len);
         buf_append_str(out, "\r\n");
     }
-    append_connection(out, close);
+    if (close || !response->is_terse) {
+        append_connection(out, close);
+    }
     if (response->headers != NULL) {
         buf_append_str(out, response->headers);
     }

@@ -125,7 +125,8 @@ struct http_response {
     const char *headers;      /* further header lines, each ended by CRLF; NULL: none */
     const uint8_t *body;
     size_t body_len;
-    bool close; /* close the connection afterwards */
+    bool close;    /* close the connection afterwards */
+    bool is_terse; /* for another node, which needs neither Date nor "Connection: keep-alive" */
 };
 
 /* Answers and ends the exchange, which must not be touched again. Borrows the response. Adds Date,

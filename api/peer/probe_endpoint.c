@@ -2,6 +2,7 @@
 
 #include "api/response.h"
 #include "api/waiter.h"
+#include "replication/groups/group_detector.h"
 
 #include <string.h>
 
@@ -11,7 +12,14 @@ enum { FORWARD_MS = 500 };
 struct relay {
     struct waiter waiter; /* must be the first member */
     struct peer_call *call;
+    char path[GROUP_PROBE_PATH_MAX];
 };
+
+static uint32_t known_digest(struct exchange *exchange) {
+    const struct http_request *request = exchange_request(exchange);
+
+    return group_probe_known(request->target, request->target_len);
+}
 
 static void send_status(struct exchange *exchange, int status, const struct buf *body) {
     if (status == 200) {
@@ -27,7 +35,8 @@ static void answer(struct exchange *exchange, const struct service *service, con
     struct buf body;
 
     buf_init(&body, LIMIT_HTTP_BODY);
-    send_status(exchange, shipper_answer_probe(service->shipper, from, &body), &body);
+    send_status(exchange,
+                shipper_answer_probe(service->shipper, from, known_digest(exchange), &body), &body);
     buf_fini(&body);
 }
 
@@ -44,8 +53,9 @@ static void relay_fini(struct waiter *waiter) {
 static void relay_begin(struct waiter *waiter) {
     const uint64_t leader = node_leader(waiter->service->node);
     struct peer_call *call = leader != 0 ? peer_call_new() : NULL;
+    struct relay *relay = CONTAINER_OF(waiter, struct relay, waiter);
 
-    CONTAINER_OF(waiter, struct relay, waiter)->call = call;
+    relay->call = call;
     if (call == NULL) {
         send_status(waiter_end(waiter), 503, NULL);
         return;
@@ -53,7 +63,8 @@ static void relay_begin(struct waiter *waiter) {
     buf_append_str(&call->body, exchange_peer_region(waiter->exchange));
     call->region = waiter->service->region;
     call->node = leader;
-    call->path = GROUP_PROBE_FOR_PATH;
+    group_probe_path(relay->path, GROUP_PROBE_FOR_PATH, known_digest(waiter->exchange));
+    call->path = relay->path;
     call->content_type = "text/plain";
     call->timeout_ms = FORWARD_MS;
     call->is_probe = true;

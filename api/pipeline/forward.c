@@ -20,23 +20,28 @@
 #define PRIMARY "primary="
 #define VERSION "version="
 #define REFUSED "refused="
+#define VOUCH   "vouch="
 
 void forward_path_write(const struct forward_origin *origin, bool to_leader,
                         char out[FORWARD_PATH]) {
     uint8_t bytes[8];
     char digits[2 * sizeof(bytes) + 1];
     char position[2 * sizeof(digits) + sizeof(REFUSED)] = "";
+    char vouch[sizeof(digits) + sizeof(VOUCH)] = "";
 
+    if (origin->vouch != 0) {
+        (void)snprintf(vouch, sizeof(vouch), "&" VOUCH "%016" PRIx64, origin->vouch);
+    }
     if (origin->refused_at.is_set) {
         (void)snprintf(position, sizeof(position), "&" REFUSED "%016" PRIx64 "%016" PRIx64,
                        origin->refused_at.epoch_ms, origin->refused_at.stamp);
     }
     put_be64(bytes, (uint64_t)origin->taken_ms);
     hex_encode(bytes, sizeof(bytes), digits);
-    (void)snprintf(out, FORWARD_PATH, FORWARD "?" CLIENT "%s&" TLS "%d%s%s%s%s%s", origin->client,
+    (void)snprintf(out, FORWARD_PATH, FORWARD "?" CLIENT "%s&" TLS "%d%s%s%s%s%s%s", origin->client,
                    origin->is_encrypted ? 1 : 0, to_leader ? "&" TAKEN : "",
                    to_leader ? digits : "", origin->is_for_primary ? "&" PRIMARY "1" : "",
-                   origin->seeks_version ? "&" VERSION "1" : "", position);
+                   origin->seeks_version ? "&" VERSION "1" : "", position, vouch);
 }
 
 /* Returns the text between `name` and the next '&' in the query, or NULL. */
@@ -80,6 +85,10 @@ void forward_path_read(const struct http_request *call, struct forward_origin *o
         origin->is_for_primary = text[0] == '1';
     }
     origin->seeks_version |= query_value(call, VERSION, &len) != NULL;
+    text = query_value(call, VOUCH, &len);
+    if (text != NULL && len == 2 * sizeof(bytes) && hex_decode(text, len, bytes, sizeof(bytes))) {
+        origin->vouch = get_be64(bytes);
+    }
     text = query_value(call, REFUSED, &len);
     if (text != NULL && len == 2 * sizeof(position) &&
         hex_decode(text, len, position, sizeof(position))) {
@@ -332,6 +341,7 @@ enum step_result step_forward(struct request *request) {
     if (is_to_primary(request)) {
         origin.seeks_version = request->op->class == OP_READ && request->reach != REACH_GROUP;
         origin.is_for_primary = !origin.seeks_version;
+        origin.vouch = request->route.vouch;
     }
     origin.refused_at = request->route.refused_at;
     forward_path_write(&origin, is_to_leader(request), request->forward_path);

@@ -7,7 +7,7 @@
 #include "api/http/http_parse.h"
 #include "base/buf.h"
 
-enum { FORWARD_PATH = 176, FORWARD_ADDRESS = 45 };
+enum { FORWARD_PATH = 200, FORWARD_ADDRESS = 45 };
 
 /* The facts about a request that the receiver cannot observe. They travel in the call's query
  * string. Only the leader is sent `taken_ms`, because another region uses its own clock. */
@@ -19,6 +19,8 @@ struct forward_origin {
     bool seeks_version;  /* a member has sent this read to its primary, because it lacks the version
                           */
     struct directory_position refused_at; /* see struct route */
+    uint64_t
+        vouch; /* of the member that has forwarded a read (storage/groups/group_vouch.h), or 0 */
 };
 
 void forward_path_write(const struct forward_origin *origin, bool to_leader,

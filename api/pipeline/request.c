@@ -26,10 +26,10 @@
 
 struct step_row {
     enum step_result (*run)(struct request *request);
-    unsigned next; /* a bit for each step that may follow */
+    uint64_t next; /* a bit for each step that may follow */
 };
 
-#define TO(symbol) (1u << AT_##symbol)
+#define TO(symbol) (UINT64_C(1) << AT_##symbol)
 static const struct step_row step_rows[] = {
 #define X(symbol, function, next) [AT_##symbol] = {(function), (next)},
 #include "api/pipeline/request_steps.def"
@@ -62,7 +62,7 @@ static void request_run(struct waiter *waiter) {
     do {
         const struct step_row *row = &step_rows[request->step];
         result = row->run(request);
-        CHECK((row->next & 1u << request->step) != 0);
+        CHECK((row->next & UINT64_C(1) << request->step) != 0);
     } while (result == STEP_MORE);
 }
 
@@ -305,9 +305,14 @@ static void send_plain(struct request *request, struct exchange *exchange) {
         admin_error_write(&request->body, request->code, request->err.message,
                           &request->err.advice);
     }
-    response_send_bytes(exchange, request->code == OK ? 200 : admin_status_of(request->code),
-                        "application/json", request->body.data,
-                        request->body.failed ? 0 : request->body.len);
+    const int status = request->code == OK ? 200 : admin_status_of(request->code);
+    const size_t len = request->body.failed ? 0 : request->body.len;
+
+    if (request->task->via == VIA_PEER && request->task->peer_region[0] != '\0') {
+        response_send_terse(exchange, status, request->body.data, len);
+    } else {
+        response_send_bytes(exchange, status, "application/json", request->body.data, len);
+    }
 }
 
 static void answer(struct request *request, struct exchange *exchange) {

@@ -5,9 +5,14 @@
 #include "api/routing/request_kms.h"
 #include "api/routing/request_majority.h"
 #include "model/secret_id.h"
+#include "storage/groups/group_vouch.h"
 
 #include <stdio.h>
 #include <string.h>
+
+/* A read waits this long for its own region's confirmation. After that it goes to the primary
+ * without a vouch, so that an election in this region delays it little. */
+enum { VOUCH_MS = 50 };
 
 /* The secrets that a read can show. A group is current if the read has to be linearizable in it. */
 struct scope {
@@ -121,6 +126,31 @@ bool request_is_current(const struct request *request) {
     return is_current;
 }
 
+/* Forwards the read to the group's primary, with this member's vouch if it can give one. */
+static enum step_result leave_with_vouch(struct request *request, const Redoubt__Group *group) {
+    const struct service *service = request->service;
+    const bool is_current = request->is_confirmed || node_read_barrier(service->node) == OK;
+
+    if (!is_current && !request->route.has_tried_vouch) {
+        request->route.has_tried_vouch = true;
+        waiter_ask(&request->waiter, TICKET_READ, world_mono_ms(service->world) + VOUCH_MS);
+        return request_wait(request, AT_AWAIT_VOUCH);
+    }
+    const enum step_result result = request_leave_region(request, group, GROUP_FOLLOWER);
+    struct view *view = is_current ? view_new(service->engine) : NULL;
+
+    if (view != NULL) {
+        request->route.vouch = view_group_vouch(view, group->id, service->region);
+        view_free(view);
+    }
+    return result;
+}
+
+enum step_result step_await_vouch(struct request *request) {
+    request->is_confirmed = request->waiter.ticket.code == OK;
+    return request_next(request, AT_BARRIER);
+}
+
 static bool is_read_at_primary(struct request *request, const struct scope *scope,
                                enum step_result *ret) {
     request->is_in_group = true;
@@ -130,7 +160,9 @@ static bool is_read_at_primary(struct request *request, const struct scope *scop
 
         request->has_automatic_failover = group->config->is_automatic;
         if (role != GROUP_PRIMARY) {
-            *ret = request_leave_region(request, group, role);
+            *ret = role == GROUP_FOLLOWER && !request_is_for_primary(request)
+                       ? leave_with_vouch(request, group)
+                       : request_leave_region(request, group, role);
             return false;
         }
         if (request_depend_on(request, group, scope->name[0] != '\0' ? scope->name : NULL) != OK) {

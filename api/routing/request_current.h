@@ -3,7 +3,8 @@
  *
  * The read goes to the primary like a write (api/routing/request_groups.h). The primary's leader
  * runs it, and then waits until a majority confirms the state that was read
- * (api/routing/request_majority.h). */
+ * (api/routing/request_majority.h). The member's vouch usually saves that wait
+ * (storage/groups/group_vouch.h). */
 #ifndef API_ROUTING_REQUEST_CURRENT_H
 #define API_ROUTING_REQUEST_CURRENT_H
 

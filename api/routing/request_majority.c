@@ -2,8 +2,10 @@
 
 #include "api/group_monitor.h"
 #include "api/routing/request_groups.h"
+#include "base/mark.h"
 #include "base/metrics.h"
 #include "state/commands/link_message.h"
+#include "storage/groups/group_vouch.h"
 
 #include <string.h>
 
@@ -348,14 +350,44 @@ static enum step_result out_of_memory(struct request *request) {
                         request_is_unacknowledged(request) ? ERR_OUTCOME_UNKNOWN : ERR_NO_MEMORY);
 }
 
+/* Returns a ticket in the arena, or NULL if the dependency needs a barrier. */
+static Redoubt__GroupTicket *vouched_ticket(struct request *request,
+                                            const struct dependency *dependency) {
+    const Redoubt__GroupBarrier *barrier = &dependency->barrier;
+    const struct vouched_read read = {.vouch = request->origin.vouch,
+                                      .epoch = barrier->epoch,
+                                      .id = barrier->id,
+                                      .names = barrier->names,
+                                      .n_names = barrier->n_names,
+                                      .shows_one_secret = request->dependencies->outcome == OK &&
+                                                          request->op->resource == RESOURCE_SECRET};
+    uint64_t names[LIMIT_GROUP_BARRIER_NAMES];
+    Redoubt__GroupTicket ticket = REDOUBT__GROUP_TICKET__INIT;
+    struct view *view = view_new(request->service->engine);
+
+    ticket.id = barrier->id;
+    ticket.epoch = barrier->epoch;
+    ticket.names = names;
+    const bool is_vouched =
+        view != NULL && view_vouched_ticket(view, &read, request->service->region, &ticket);
+
+    view_free(view);
+    MARK_IF(is_vouched, READ_VOUCHED);
+    return is_vouched ? copy_ticket(&request->arena, &ticket) : NULL;
+}
+
 enum step_result step_confirm(struct request *request) {
+    const bool has_vouch = request->origin.vouch != 0 && request->reach == REACH_GROUP;
     size_t n = 0;
 
     for (struct majority_item *item = first_item(request); item != NULL; item = item->next) {
+        if (has_vouch && item->ticket == NULL) {
+            item->ticket = vouched_ticket(request, dependency_of(item));
+        }
         n += item->ticket == NULL ? 1 : 0;
     }
     if (n == 0) {
-        return await_tickets(request);
+        return has_vouch && request->arena.failed ? out_of_memory(request) : await_tickets(request);
     }
     struct proposal **proposals = arena_alloc(&request->arena, n * sizeof(struct proposal *));
     if (proposals == NULL || request->arena.failed) {

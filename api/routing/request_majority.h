@@ -3,8 +3,9 @@
  * pipeline.
  *
  * A request collects its dependencies while it runs. A successful command brings a ticket. A state
- * that was only read has no ticket, so the step CONFIRM gets one with GROUP_BARRIER. The step
- * AWAIT_MAJORITY then waits for all tickets. */
+ * that was only read has no ticket, so the step CONFIRM gets one with GROUP_BARRIER, or from the
+ * vouch of the member that has forwarded the read. The step AWAIT_MAJORITY then waits for all
+ * tickets. */
 #ifndef API_ROUTING_REQUEST_MAJORITY_H
 #define API_ROUTING_REQUEST_MAJORITY_H
 

@@ -26,6 +26,8 @@ struct route {
     /* This member does not accept the caller's credentials, and asks the signing region in case
      * that region has newer identities. The position is that of this member's identities. */
     struct directory_position refused_at;
+    uint64_t vouch;       /* goes to the primary with a linearizable read, unless it is 0 */
+    bool has_tried_vouch; /* this attempt has waited for the read barrier that a vouch needs */
 };
 
 static inline struct route route_here(void) {

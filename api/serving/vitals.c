@@ -66,8 +66,8 @@ void vitals_handle(struct exchange *exchange, const struct service *service) {
 
     node_status(service->node, &status);
     put_be64(time, (uint64_t)world_real_ms(service->world));
-    response_send_bytes(exchange, serving_not_ready(service, &status) == NULL ? 200 : 503,
-                        "application/octet-stream", time, sizeof(time));
+    response_send_terse(exchange, serving_not_ready(service, &status) == NULL ? 200 : 503, time,
+                        sizeof(time));
 }
 
 /* --- calls --- */

@@ -317,6 +317,10 @@ static void on_report(void *arg, uint64_t from, const struct frame_report *repor
     node_standing_report(arg, from, report);
 }
 
+static void on_heartbeat(void *arg, uint64_t from, struct core_bytes command) {
+    node_heartbeats_hear(arg, from, command);
+}
+
 static void on_lost_timer(uv_timer_t *timer) {
     struct node *node = timer->data;
 
@@ -384,6 +388,7 @@ static void on_tick(uv_timer_t *timer) {
     node_changes_check(node);
     node_members_tick(node);
     node_checkpoint_tick(node);
+    node_heartbeats_tick(node);
     reload(node);
     node_turn(node, "tick", OK);
     node_status_publish(node, true);
@@ -528,6 +533,7 @@ static enum errc open_transport(struct node *node, struct err *err) {
                                               .place_cb = on_place,
                                               .recall_cb = on_recall,
                                               .report_cb = on_report,
+                                              .heartbeat_cb = on_heartbeat,
                                               .level_min = command_levels.oldest,
                                               .level_max = command_levels.newest,
                                               .arg = node};
@@ -569,6 +575,7 @@ static struct node *node_new(const struct node_options *options) {
     node->linger.fd = -1;
     message_list_init(&node->waiting);
     message_list_init(&node->backlog);
+    message_list_init(&node->heartbeats.deferred);
     message_list_init(&node->reads);
     message_list_init(&node->leaders);
     message_list_init(&node->change.waiting);

@@ -93,6 +93,9 @@ struct proposal {
     /* No client waits for it: a few go with each log entry, so that a backlog of them, which takes
      * long to apply, is never in a client's way. */
     bool is_backlog;
+    /* Not 0 for a message of another region that probably has no news. A later command of the same
+     * stream supersedes it. The result may come from a rehearsal (node_heartbeats.c). */
+    uint64_t heartbeat_stream;
     /* Raft thread, exactly once after node_propose returned OK. The proposal is the callee's again.
      */
     void (*done_cb)(struct proposal *proposal);

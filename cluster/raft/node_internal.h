@@ -107,6 +107,16 @@ struct node_linger {
     uint64_t submitted_us; /* the last entry */
 };
 
+/* The commands that the leader has rehearsed, and not yet put into its log: node_heartbeats.c. */
+struct node_heartbeats {
+    struct message_list deferred; /* owned proposals */
+    unsigned n;
+    size_t bytes;
+    uint64_t since_ms;  /* when the list was last empty */
+    uint64_t shared_ms; /* when the followers last got all of it */
+    bool is_due;        /* the commands need an entry, even if nothing else is proposed */
+};
+
 /* The change that runs; NULL in `request`: none. */
 struct node_change_state {
     struct node_change *request;
@@ -195,6 +205,7 @@ struct node {
     uint64_t backlog_due_us;     /* a large command of it waits so long, where clients write, */
     uint64_t clients_us;         /* as one did then */
     struct node_linger linger;
+    struct node_heartbeats heartbeats;
     struct message_list reads; /* tickets */
     struct message_list leaders;
     struct node_change_state change;
@@ -261,6 +272,16 @@ void node_send(struct node *node, uint64_t to, struct core_bytes message);
 void node_send_place(struct node *node, uint64_t to, uint64_t member, const char *address);
 
 void node_send_report(struct node *node, uint64_t to, struct frame_report *report);
+void node_send_heartbeat(struct node *node, uint64_t to, struct core_bytes command);
+
+/* node_heartbeats.c */
+/* Returns true if the command has been deferred. The proposal then has its result. No other
+ * proposal may be ahead of it. */
+MUSTCHECK bool node_heartbeats_defer(struct node *node, struct proposal *proposal);
+void node_heartbeats_drop(struct node *node);
+void node_heartbeats_tick(struct node *node);
+/* Takes a command that the node `from` has deferred. */
+void node_heartbeats_hear(struct node *node, uint64_t from, struct core_bytes command);
 
 /* node_standing.c */
 void node_standing_init(struct node *node, const struct log_image *image, bool is_outdated);

@@ -104,6 +104,16 @@ void node_send_report(struct node *node, uint64_t to, struct frame_report *repor
     }
 }
 
+void node_send_heartbeat(struct node *node, uint64_t to, struct core_bytes command) {
+    struct link_faults *faults = node->options.faults;
+    const struct link link = link_faults_find(faults, node->region, to);
+
+    if (node->transport != NULL && link_faults_wait_ms(faults) == 0 &&
+        !link_faults_lose(faults, &link.to)) {
+        transport_send_heartbeat(node->transport, to, command);
+    }
+}
+
 void node_links_open(struct node *node) {
     CHECK(uv_timer_init(&node->loop, &node->late_timer) == 0);
     node->late_timer.data = node;

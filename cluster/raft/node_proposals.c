@@ -92,6 +92,7 @@ static struct pending *pending_take_first(struct node *node) {
 }
 
 void node_proposals_lost(struct node *node) {
+    node_heartbeats_drop(node);
     while (node->pending != NULL) {
         struct pending *pending = pending_take_first(node);
         for (unsigned i = 0; i < pending->count; i++) {
@@ -134,6 +135,7 @@ static void look_at_reserve(struct node *node) {
 static void refuse_for_room(struct node *node, enum errc code) {
     unsigned n = node->n_waiting;
 
+    node_heartbeats_drop(node);
     if (!core_takes_deletions(node->core)) {
         refuse_waiting(node, code);
         return;
@@ -287,7 +289,8 @@ void node_proposals_take(struct node *node) {
             message_list_push(&node->waiting, &proposal->message);
             node->n_waiting++;
             node->waiting_bytes += proposal->command.len;
-            node->clients_us = metric_clock_us();
+            node->clients_us =
+                proposal->heartbeat_stream != 0 ? node->clients_us : metric_clock_us();
         }
     }
 }
@@ -317,6 +320,18 @@ static void take(struct message_list *list, unsigned count, struct pending *pend
     }
 }
 
+/* The deferred heartbeats count as proposals again, until their entry is done. */
+static void take_heartbeats(struct node *node, struct pending *pending, struct buf *bytes) {
+    struct node_heartbeats *heartbeats = &node->heartbeats;
+
+    take(&heartbeats->deferred, heartbeats->n, pending, bytes);
+    atomic_fetch_add(&node->queued_bytes, heartbeats->bytes);
+    count_proposals(node, (int)heartbeats->n);
+    heartbeats->n = 0;
+    heartbeats->bytes = 0;
+    heartbeats->is_due = false;
+}
+
 /* What no client waits for shares entries with clients when it is small. A large command has an
  * entry of its own, so that a write waits for one at most. */
 static void take_turns(const struct node *node, unsigned *n_clients, unsigned *n_backlog) {
@@ -336,12 +351,18 @@ static struct pending *gather(struct node *node, struct buf *bytes) {
     CHECK(pending != NULL);
     take_turns(node, &n_clients, &n_backlog);
     pending->is_large = n_backlog > 0 && is_backlog_large(node);
-    pending->proposals = calloc(n_clients + n_backlog, sizeof(struct proposal *));
+    pending->proposals =
+        calloc(node->heartbeats.n + n_clients + n_backlog, sizeof(struct proposal *));
     CHECK(pending->proposals != NULL);
     pending->n_clients = n_clients;
+    if (node->heartbeats.n > 0) {
+        take_heartbeats(node, pending, bytes);
+    }
+    const size_t before = bytes->len;
+
     take(&node->waiting, n_clients, pending, bytes);
     node->n_waiting -= n_clients;
-    node->waiting_bytes -= bytes->len;
+    node->waiting_bytes -= bytes->len - before;
     take(&node->backlog, n_backlog, pending, bytes);
     CHECK(!bytes->failed);
     return pending;
@@ -406,7 +427,25 @@ static bool must_wait(const struct node *node) {
 }
 
 static bool has_waiting(const struct node *node) {
-    return node->waiting.first != NULL || node->backlog.first != NULL;
+    return node->waiting.first != NULL || node->backlog.first != NULL ||
+           (node->heartbeats.is_due && node->heartbeats.n > 0);
+}
+
+/* Answers the heartbeats that need no entry, as long as nothing else waits. */
+static void defer_heartbeats(struct node *node) {
+    while ((node->waiting.first == NULL) != (node->backlog.first == NULL)) {
+        const bool is_backlog = node->backlog.first != NULL;
+        struct message_list *list = is_backlog ? &node->backlog : &node->waiting;
+        struct proposal *proposal = CONTAINER_OF(list->first, struct proposal, message);
+
+        if (!node_heartbeats_defer(node, proposal)) {
+            return;
+        }
+        (void)message_list_pop(list);
+        node->n_waiting -= is_backlog ? 0 : 1;
+        node->waiting_bytes -= is_backlog ? 0 : proposal->command.len;
+        finish(node, proposal, OK);
+    }
 }
 
 bool node_serves_one(const struct node *node) {
@@ -422,6 +461,7 @@ void node_proposals_pump(struct node *node) {
         return;
     }
     if (core_role(node->core) != CORE_LEADER) {
+        node_heartbeats_drop(node);
         refuse_waiting(node, ERR_NOT_LEADER);
         return;
     }
@@ -430,12 +470,13 @@ void node_proposals_pump(struct node *node) {
     } else if (atomic_load(&node->disk_full) && !core_is_transferring(node->core)) {
         refuse_for_room(node, ERR_NOT_LEADER); /* soon: see lead_elsewhere */
     }
+    defer_heartbeats(node);
     while (has_waiting(node) && !must_wait(node)) {
         struct buf bytes;
         struct pending *pending;
         enum errc code;
 
-        buf_init(&bytes, 2 * (size_t)LIMIT_COMMAND + LIMIT_ENTRY_BYTES);
+        buf_init(&bytes, 2 * (size_t)LIMIT_COMMAND + 2 * (size_t)LIMIT_ENTRY_BYTES);
         pending = gather(node, &bytes);
         code = submit(node, pending, &bytes);
         buf_fini(&bytes);

@@ -1,14 +1,18 @@
 #include "replication/groups/group_detector.h"
 
+#include "base/bytes.h"
 #include "base/log.h"
 #include "base/shifted_world.h"
 #include "replication/groups/group_audit.h"
 #include "replication/groups/group_probes.h"
 #include "replication/wire.h"
+#include "storage/engine/key.h"
 #include "storage/groups/group_role.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,6 +46,7 @@ struct watched_group {
 struct bulletin {
     bool is_able;
     uint64_t made_ms;
+    uint32_t position;       /* see GroupOpinions */
     Redoubt__Groups *groups; /* owned; the opinions borrow from it */
     Redoubt__GroupOpinion opinions[ALL_GROUPS_MAX];
     size_t n_opinions;
@@ -153,6 +158,19 @@ static void order_failover(struct group_detector *detector, struct watched_group
     propose(detector, COMMAND_GROUP_ORDER, &order.base);
 }
 
+/* Only the region that the promise names is watched. The other members matter when it fails, and
+ * until they have agreed on its successor. */
+static bool needs_attention(const struct group_scene *scene, const Redoubt__GroupOpinion *own,
+                            const struct group_sighting *other) {
+    const Redoubt__Group *group = scene->group;
+    const Redoubt__GroupOpinion *theirs = other->opinion;
+
+    return strcmp(other->region, group->promised->region) == 0 || group->handover != NULL ||
+           own->is_missing || own->misses_primary || !own->is_voter || theirs == NULL ||
+           theirs->is_missing || theirs->misses_primary || !theirs->is_voter ||
+           !group_epochs_share_reign(theirs->promised, group->promised);
+}
+
 static void watch_group(struct group_detector *detector, struct watched_group *watched,
                         struct group_scene *scene, struct bulletin *bulletin) {
     const Redoubt__GroupConfig *config = scene->group->config;
@@ -177,6 +195,11 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
 
     bulletin->verdict.groups[bulletin->verdict.n_groups++] =
         group_currency_evaluate(&watched->currency, scene, opinion);
+    for (size_t i = 0; i < scene->n_others; i++) {
+        if (needs_attention(scene, opinion, &scene->others[i])) {
+            group_probes_attend(&detector->probes, scene->others[i].region);
+        }
+    }
     if (!config->is_automatic) {
         opinion->is_missing = false;
         watched->watch = (struct group_watch){0};
@@ -275,10 +298,13 @@ static void publish(struct group_detector *detector, const struct bulletin *bull
     groups_release(&former);
 }
 
-static bool can_serve(const struct group_detector *detector) {
+static bool can_serve(const struct group_detector *detector, uint32_t *ret_position) {
     struct node_status status = {0};
 
     node_status(detector->leader, &status);
+    const uint64_t numbers[] = {status.term, status.applied};
+
+    *ret_position = (uint32_t)key_hash(0, numbers, sizeof(numbers)) | 1;
     return status.ready && status.stalled_ms < SYNC_MS && !status.is_disk_full &&
            !status.commits_hang && region_auditor_is_working(&detector->options->auditor);
 }
@@ -290,7 +316,7 @@ static void run_round(struct group_detector *detector) {
 
     detector->has_work = false;
     if (code == OK) {
-        bulletin.is_able = bulletin.groups == NULL || can_serve(detector);
+        bulletin.is_able = bulletin.groups == NULL || can_serve(detector, &bulletin.position);
         align_groups(detector, bulletin.groups);
     }
     for (size_t i = 0; code == OK && i < detector->n_groups; i++) {
@@ -345,12 +371,58 @@ unsigned group_detector_tick(struct group_detector *detector, struct node *leade
     return detector->has_work ? poll_ms(detector, now_ms) : IDLE_MS;
 }
 
-static int answer_from(struct bulletin *bulletin, const char *from, uint64_t now_ms,
+#define KNOWN_QUERY "?k="
+
+void group_probe_path(char out[GROUP_PROBE_PATH_MAX], const char *path, uint32_t known) {
+    (void)snprintf(out, GROUP_PROBE_PATH_MAX, "%s" KNOWN_QUERY "%08" PRIx32, path, known);
+    if (known == 0) {
+        out[strlen(path)] = '\0';
+    }
+}
+
+uint32_t group_probe_known(const char *target, size_t len) {
+    const char *query = memmem(target, len, KNOWN_QUERY, strlen(KNOWN_QUERY));
+    const char *digits = query != NULL ? query + strlen(KNOWN_QUERY) : NULL;
+    uint8_t bytes[sizeof(uint32_t)];
+
+    return digits != NULL && (size_t)(target + len - digits) == 2 * sizeof(bytes) &&
+                   hex_decode(digits, 2 * sizeof(bytes), bytes, sizeof(bytes))
+               ? (uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 | (uint32_t)bytes[2] << 8 |
+                     bytes[3]
+               : 0;
+}
+
+/* Sets the digest, and puts the times that it leaves out into *times, whose array has room. */
+static void split_off_times(Redoubt__GroupOpinions *answer, Redoubt__GroupOpinions *times) {
+    AUTO(buf_fini) struct buf packed;
+
+    buf_init(&packed, LIMIT_HTTP_BODY);
+    for (size_t i = 0; i < answer->n_items; i++) {
+        Redoubt__GroupOpinion timeless = *answer->items[i];
+
+        FIELD_SET(times, wall_ms, timeless.wall_ms);
+        if (timeless.has_age_ms) {
+            times->ages_ms[times->n_ages_ms++] = timeless.age_ms;
+        }
+        timeless.wall_ms = 0;
+        timeless.age_ms = 0;
+        (void)wire_append(&packed, &timeless.base);
+    }
+    if (!packed.failed && packed.len > 0) {
+        FIELD_SET(answer, digest,
+                  (uint32_t)key_hash(answer->position, packed.data, packed.len) | 1);
+    }
+}
+
+static int answer_from(struct bulletin *bulletin, const char *from, uint32_t known, uint64_t now_ms,
                        struct buf *out) {
     Redoubt__GroupOpinion *items[ALL_GROUPS_MAX];
-    Redoubt__GroupOpinions answer = REDOUBT__GROUP_OPINIONS__INIT;
+    uint64_t ages_ms[ALL_GROUPS_MAX];
+    Redoubt__GroupOpinions answer = REDOUBT__GROUP_OPINIONS__INIT, times = answer;
 
     answer.items = items;
+    times.ages_ms = ages_ms;
+    FIELD_SET(&answer, position, bulletin->position);
     for (size_t i = 0; i < bulletin->n_opinions; i++) {
         const Redoubt__Group *group = groups_find_id(bulletin->groups, bulletin->opinions[i].id);
         if (group_find_participant(group->config, from) != NULL) {
@@ -360,17 +432,20 @@ static int answer_from(struct bulletin *bulletin, const char *from, uint64_t now
     if (bulletin->is_able && answer.n_items == 0) {
         return 403;
     }
+    split_off_times(&answer, &times);
     return bulletin->is_able && now_ms <= bulletin->made_ms + STALL_MS &&
-                   wire_append(out, &answer.base)
+                   wire_append(out,
+                               known != 0 && known == answer.digest ? &times.base : &answer.base)
                ? 200
                : 503;
 }
 
-int group_detector_answer(struct group_detector *detector, const char *from, struct buf *out) {
+int group_detector_answer(struct group_detector *detector, const char *from, uint32_t known,
+                          struct buf *out) {
     const uint64_t now_ms = world_mono_ms(detector->options->world);
 
     CHECK(pthread_mutex_lock(&detector->lock) == 0);
-    const int status = answer_from(&detector->bulletin, from, now_ms, out);
+    const int status = answer_from(&detector->bulletin, from, known, now_ms, out);
 
     CHECK(pthread_mutex_unlock(&detector->lock) == 0);
     return status;

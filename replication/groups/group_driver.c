@@ -20,7 +20,7 @@ enum {
     GAP_MS = 5,
     BACKOFF_MAX_MS = 500,
     NEWS_MS = 100,       /* a member learns this soon how far the other members are */
-    WARM_MS = 20 * 1000, /* well below the time after which an unused connection is closed */
+    WARM_MS = 40 * 1000, /* below the time after which an unused connection is closed */
     PROPOSAL_WAIT_MS = 100,
 };
 
@@ -235,8 +235,15 @@ static bool send_message(struct group_driver *driver, struct group_lane *lane,
 }
 
 /* Returns true if clients wait for the member's response to a page. The pages of a long transfer of
- * the identities depend on each other's responses, and so do all pages of a witness's chain. */
+ * the identities depend on each other's responses, and so do all pages of a witness's chain.
+ *
+ * Clients also wait while a candidate gets this region's rows. Its suspect states follow the rows
+ * one page at a time. */
 static bool is_pipelined(const struct group_message *message) {
+    if (group_is_sought_by(message->group, message->to->region)) {
+        return message->has_page && message->log->identities == NULL &&
+               message->head > message->to->cursor;
+    }
     return message->group->config->acks_majority && message->has_page &&
            message->to->staged == NULL &&
            !(message->is_to_witness && message->log->identities != NULL) &&
@@ -262,13 +269,18 @@ static size_t count_awaited(const struct group_driver *driver, const struct grou
 }
 
 /* A write that finds all connections busy would wait two more round trips for a new one. Copies of
- * a heartbeat open several connections, and keep them from expiring. */
+ * a heartbeat open several connections, and keep them from expiring. The groups share them. */
 static void keep_warm(struct group_driver *driver, struct group_lane *lane,
                       const struct group_message *message) {
     size_t groups;
 
-    if (lane->warmed_ms != 0 && driver->shared.now_ms - lane->warmed_ms < WARM_MS) {
-        return;
+    for (size_t i = 0; i < driver->n_lanes; i++) {
+        const struct group_lane *other = driver->lanes[i];
+
+        if (strcmp(other->region, lane->region) == 0 && other->warmed_ms != 0 &&
+            driver->shared.now_ms - other->warmed_ms < WARM_MS) {
+            return;
+        }
     }
     lane->warmed_ms = driver->shared.now_ms;
     for (size_t n = count_awaited(driver, lane, &groups); n < GROUP_WINDOW_BURST; n++) {
@@ -378,7 +390,8 @@ static void drive_member(struct group_driver *driver, struct group_lane *lane,
                                : plan_as_member(message);
     const uint64_t latest = lane->window.latest.number;
 
-    if (is_pipelined(message) && message->head > message->after) {
+    if (is_pipelined(message) && message->head > message->after &&
+        group_is_led_by(message->group, message->region)) {
         message->share = (message->head - message->after) / GROUP_WINDOW_PAGES + 1;
     }
     if (group_lane_is_idle(lane)) {

@@ -60,13 +60,6 @@ static const Redoubt__GroupOpinion *current_opinion(const struct group_scene *sc
                : NULL;
 }
 
-uint64_t group_reign_digest(const Redoubt__GroupEpoch *epoch) {
-    const uint64_t numbers[] = {epoch->number, (uint64_t)epoch->began_ms, epoch->round,
-                                epoch->life};
-
-    return key_hash(key_hash(0, numbers, sizeof(numbers)), epoch->region, strlen(epoch->region));
-}
-
 /* Returns the number of candidacies since the last takeover that this region knows. */
 static uint64_t count_candidacies(const Redoubt__Group *group) {
     return group->promised->number > group->epoch->number
@@ -316,6 +309,7 @@ static enum group_suspicion observe(struct group_watch *watch, const struct grou
 bool group_health_evaluate(struct group_watch *watch, const struct group_scene *scene,
                            Redoubt__GroupOpinion *ret) {
     const Redoubt__Group *group = scene->group;
+    /* An election in the primary's region must not prolong its grace, so the term is left out. */
     const uint64_t reign = group_reign_digest(group->promised);
     const uint64_t now_ms = scene->now_ms;
 

@@ -71,8 +71,6 @@ struct group_scene {
 /* Returns NULL if `region` is this region, or no member. */
 const struct group_sighting *group_find_sighting(const struct group_scene *scene,
                                                  const char *region);
-/* The term is left out, because an election in the primary's region must not prolong its grace. */
-uint64_t group_reign_digest(const Redoubt__GroupEpoch *epoch);
 
 enum group_suspicion {
     SUSPICION_NONE,

@@ -151,6 +151,8 @@ static void take_report(const struct group_call *call, Redoubt__GroupReport *rep
     struct group_lane *lane = call->lane;
     Redoubt__GroupAnswered command = REDOUBT__GROUP_ANSWERED__INIT;
 
+    const bool has_progress = report->self->cursor != lane->window.progress.cursor;
+
     if (!group_window_answer(&lane->window, call->number, lane->lanes->now_ms, report->self)) {
         return;
     }
@@ -160,6 +162,10 @@ static void take_report(const struct group_call *call, Redoubt__GroupReport *rep
     FIELD_SET(&command, is_rotating, call->is_rotating);
     FIELD_SET(&command, now_ms, world_wall_ms(lane->lanes->options->world));
     set_next(lane, COMMAND_GROUP_ANSWERED, &command.base, call->is_awaited);
+    if (lane->next != NULL && !has_progress) {
+        lane->next->heartbeat_stream =
+            wire_heartbeat_stream(COMMAND_GROUP_ANSWERED, lane->id, lane->region);
+    }
 }
 
 static void take_witness_report(const struct group_call *call, const Redoubt__GroupReport *report) {

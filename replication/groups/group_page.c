@@ -529,6 +529,7 @@ static enum errc write_page(struct writer *writer) {
     code = view_each_group_change(message->view, message->group->id, message->after, add_change,
                                   writer);
     code = code != OK ? code : writer->code;
+    page->through = page->is_last ? message->head : page->through;
     if (code == OK && page->is_last && !writer->is_primary &&
         message->group->config->acks_majority) {
         code = write_suspects(writer);
@@ -536,7 +537,6 @@ static enum errc write_page(struct writer *writer) {
     if (!page->is_last) {
         return code;
     }
-    page->through = message->head;
     FIELD_SET(page, life, to->life);
     /* A member with pending names lacks states that the candidate would then claim to have. */
     FIELD_SET(page, complete,

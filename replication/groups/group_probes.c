@@ -12,6 +12,7 @@
  * responses. */
 enum {
     INTERVAL_MS = 200,
+    CALM_INTERVAL_MS = 700, /* keeps an opinion younger than HEALTH_FRESH_MS */
     HURRIED_INTERVAL_MS = 100,
     DOWN_INTERVAL_MS = 500,
     OVERDUE_MS = 500, /* after this silence the probes go round the region's nodes */
@@ -26,12 +27,17 @@ enum {
 struct probe {
     struct probed_region *to; /* NULL if the slot is free */
     uint64_t sent_ms;
+    uint32_t known; /* the digest that the request names, or 0 */
+    char path[GROUP_PROBE_PATH_MAX];
 };
 
 struct probed_region {
     struct group_probes *probes;
     char region[LIMIT_REGION_NAME + 1];
     bool is_used, was_used; /* it is included in the next round, and was in the last one */
+    bool is_attended;       /* in this round */
+    bool is_calm;           /* as of the last round */
+    bool rests;             /* it was calm when it last answered, so a longer silence is normal */
     struct contact contact;
     Redoubt__GroupOpinions *opinions; /* owned; NULL before the first response of a leader */
     bool is_rejecting;                /* the last response had a 4xx status */
@@ -48,7 +54,7 @@ static void region_restart(struct probed_region *to, uint64_t now_ms) {
     redoubt__group_opinions__free_unpacked(to->opinions, NULL);
     to->opinions = NULL;
     to->contact = contact_begin(now_ms);
-    to->is_rejecting = false;
+    to->is_rejecting = to->is_calm = to->rests = false;
     to->asked_ms = to->heard_ms = now_ms;
 }
 
@@ -111,6 +117,14 @@ struct group_sighting group_probes_sighting(struct group_probes *probes, uint64_
     return other;
 }
 
+void group_probes_attend(struct group_probes *probes, const char *region) {
+    struct probed_region *to = region_find(probes, region);
+
+    if (to != NULL) {
+        to->is_attended = true;
+    }
+}
+
 void group_probes_hurry(struct group_probes *probes, const char *region, uint64_t since_ms) {
     struct probed_region *to = region_find(probes, region);
 
@@ -152,16 +166,46 @@ static Redoubt__GroupOpinions *read_opinions(const struct buf *response) {
     return opinions;
 }
 
-static void take_response(struct probed_region *to, const struct peer_call *call, uint64_t sent_ms,
+/* Puts the times of a short response into the opinions that the request has named. Returns false if
+ * another response has replaced those opinions. */
+static bool refresh_opinions(Redoubt__GroupOpinions *kept, const Redoubt__GroupOpinions *times,
+                             uint32_t known) {
+    size_t next = 0;
+
+    if (kept == NULL || known == 0 || kept->digest != known) {
+        return false;
+    }
+    for (size_t i = 0; i < kept->n_items; i++) {
+        kept->items[i]->wall_ms = times->wall_ms;
+        if (kept->items[i]->has_age_ms && next < times->n_ages_ms) {
+            kept->items[i]->age_ms = times->ages_ms[next++];
+        }
+    }
+    return true;
+}
+
+static void take_response(const struct probe *probe, const struct peer_call *call,
                           uint64_t now_ms) {
+    struct probed_region *to = probe->to;
     Redoubt__GroupOpinions *opinions = call->status == 200 ? read_opinions(&call->response) : NULL;
+    bool is_heard = opinions != NULL;
 
     to->is_rejecting = call->status >= 400 && call->status < 500;
-    if (opinions != NULL) {
+    if (is_heard && opinions->has_wall_ms) {
+        is_heard = refresh_opinions(to->opinions, opinions, probe->known);
+        redoubt__group_opinions__free_unpacked(opinions, NULL);
+    } else if (is_heard) {
         redoubt__group_opinions__free_unpacked(to->opinions, NULL);
         to->opinions = opinions;
-        to->asked_ms = sent_ms;
+    }
+    if (is_heard) {
+        to->asked_ms = probe->sent_ms;
         to->heard_ms = now_ms;
+        to->rests = to->is_calm;
+    }
+    if (to->probes->options->regions != NULL) {
+        peer_regions_note_position(to->probes->options->regions, to->region,
+                                   is_heard ? to->opinions->position : 0, now_ms);
     }
 }
 
@@ -173,7 +217,7 @@ static void probe_done(struct peer_call *call) {
     if (call->code == OK) {
         contact_note(&to->contact, PROBE_ANSWERED, now_ms);
         if (probe->sent_ms >= to->asked_ms) { /* responses can overtake each other */
-            take_response(to, call, probe->sent_ms, now_ms);
+            take_response(probe, call, now_ms);
         }
     } else if (call->code == ERR_REGION_UNREACHABLE && call->is_unsent &&
                now_ms - probe->sent_ms < REFUSAL_MS) {
@@ -187,6 +231,10 @@ static void probe_done(struct peer_call *call) {
     peer_call_free(call);
 }
 
+static bool is_overdue(const struct probed_region *to, uint64_t now_ms) {
+    return now_ms - to->heard_ms >= OVERDUE_MS + (to->rests ? CALM_INTERVAL_MS - INTERVAL_MS : 0U);
+}
+
 static void probe_send(struct probed_region *to, uint64_t now_ms) {
     struct peer_call *call = peer_call_new();
     struct probe *probe = to->calls;
@@ -198,15 +246,17 @@ static void probe_send(struct probed_region *to, uint64_t now_ms) {
     while (probe->to != NULL) {
         probe++;
     }
-    *probe = (struct probe){.to = to, .sent_ms = now_ms};
+    *probe = (struct probe){
+        .to = to, .sent_ms = now_ms, .known = to->opinions != NULL ? to->opinions->digest : 0};
+    group_probe_path(probe->path, GROUP_PROBE_PATH, probe->known);
     to->n_calls++;
     call->region = to->region;
-    call->path = GROUP_PROBE_PATH;
+    call->path = probe->path;
     call->content_type = WIRE_CONTENT_TYPE;
     call->timeout_ms = CALL_MS;
     call->is_probe = call->may_be_to_witness = true;
     /* One node that hangs must not make its whole region look silent. */
-    call->address = now_ms - to->heard_ms >= OVERDUE_MS ? ++to->address : 0;
+    call->address = is_overdue(to, now_ms) ? ++to->address : 0;
     call->done_cb = probe_done;
     call->arg = probe;
     if (peer_client_call(to->probes->options->client, call) != OK) {
@@ -221,7 +271,7 @@ static bool is_hurried(const struct probed_region *to, uint64_t now_ms) {
     const uint64_t quiet_ms = now_ms - to->heard_ms;
 
     return quiet_ms < HURRY_MS &&
-           (quiet_ms >= OVERDUE_MS || to->contact.is_refusing || awaits_vote(to, now_ms));
+           (is_overdue(to, now_ms) || to->contact.is_refusing || awaits_vote(to, now_ms));
 }
 
 bool group_probes_are_hurried(const struct group_probes *probes, uint64_t now_ms) {
@@ -242,14 +292,32 @@ static bool probe_is_due(const struct probed_region *to, uint64_t now_ms) {
     if (is_hurried(to, now_ms)) {
         return since_ms >= HURRIED_INTERVAL_MS || to->sent_ms < to->suspected_ms;
     }
-    return since_ms >= (now_ms - to->heard_ms >= HURRY_MS ? DOWN_INTERVAL_MS : INTERVAL_MS);
+    return since_ms >= (now_ms - to->heard_ms >= HURRY_MS ? DOWN_INTERVAL_MS
+                        : to->is_calm && to->rests        ? CALM_INTERVAL_MS
+                                                          : INTERVAL_MS);
+}
+
+/* The first sign of trouble in any region ends the calm, well before a pre-vote can begin. */
+static bool all_answer(const struct group_probes *probes, uint64_t now_ms) {
+    for (size_t i = 0; i < probes->n_regions; i++) {
+        const struct probed_region *to = probes->regions[i];
+
+        if (to->is_used && (is_overdue(to, now_ms) || to->contact.is_refusing)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void group_probes_send(struct group_probes *probes, uint64_t now_ms) {
+    const bool may_be_calm = all_answer(probes, now_ms);
     size_t n = 0;
 
     for (size_t i = 0; i < probes->n_regions; i++) {
         struct probed_region *to = probes->regions[i];
+
+        to->is_calm = may_be_calm && !to->is_attended;
+        to->is_attended = false;
         if (to->is_used && probe_is_due(to, now_ms)) {
             probe_send(to, now_ms);
         }

@@ -24,6 +24,9 @@ void group_probes_fini(struct group_probes *probes);
  * borrows `region`, and is valid until the tick ends. */
 struct group_sighting group_probes_sighting(struct group_probes *probes, uint64_t id,
                                             const char *region, uint64_t now_ms);
+/* Probes the region at the full rate in this round. A region for which no group calls this function
+ * is *calm*, and is probed less often while all regions answer. */
+void group_probes_attend(struct group_probes *probes, const char *region);
 /* Asks the region often for a while, because a suspicion that began at `since_ms` needs votes. */
 void group_probes_hurry(struct group_probes *probes, const char *region, uint64_t since_ms);
 /* Returns true while a failover may be about to begin, so that a late round would delay it. */

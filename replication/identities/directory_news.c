@@ -13,6 +13,7 @@ enum {
     WAIT_MS = 50,        /* the poll interval while a command is pending */
     IDLE_MS = 10 * 1000, /* the pause for a region that refuses the query or is below level 9 */
     ASK_MAX = 1024,
+    CHECK_MS = 100, /* between two checks whether a region needs a query */
 };
 
 struct source {
@@ -20,7 +21,11 @@ struct source {
     char region[LIMIT_REGION_NAME + 1];
     struct peer_call *call; /* owned once `is_answered` is set */
     bool is_answered;
-    uint64_t due_ms;
+    uint64_t due_ms, asked_ms;
+    /* These members describe both regions before the last query. `position` is that of
+     * peer_regions_position, or 0 if the answer has left something to do. */
+    uint32_t position;
+    uint64_t applied;
     struct sign_out_cursor sign_outs;
 };
 
@@ -145,6 +150,9 @@ static void take_answer(struct source *source, struct node *node, const struct v
                          directory_answer_read(&answer, source->region, call->response.data,
                                                call->response.len) == OK;
 
+    const struct sign_out_cursor former = source->sign_outs;
+    bool is_done = false;
+
     if (is_read) {
         peer_regions_note_level(news->options->regions, source->region,
                                 directory_page_level(answer.page));
@@ -166,8 +174,10 @@ static void take_answer(struct source *source, struct node *node, const struct v
         } else if (sign_out_answer_take(view, answer.page, world_wall_ms(news->options->world),
                                         &source->sign_outs, &merge) == OK) {
             propose(news, node, merge);
+            is_done = merge == NULL && strcmp(former.after, source->sign_outs.after) == 0;
         }
     }
+    source->position = is_done ? source->position : 0;
     directory_answer_fini(&answer);
 }
 
@@ -188,6 +198,7 @@ static void ask(struct source *source, const Redoubt__Directory *head, unsigned 
     struct peer_call *call = source->call = peer_call_new();
 
     if (call == NULL) {
+        source->position = 0;
         return;
     }
     buf_init(&call->body, ASK_MAX);
@@ -203,12 +214,31 @@ static void ask(struct source *source, const Redoubt__Directory *head, unsigned 
     call->done_cb = call_done;
     call->arg = source;
     if (call->body.failed || peer_client_call(source->news->options->client, call) != OK) {
+        source->position = 0;
         end_call(source);
     }
 }
 
+/* Returns false if neither region has changed since an answer without news. Otherwise the query
+ * counts as sent. */
+static bool begin_query(struct source *source, const char *region, uint64_t applied,
+                        uint64_t now_ms) {
+    const uint32_t position = peer_regions_position(source->news->options->regions, region, now_ms);
+
+    if (position != 0 && position == source->position && applied == source->applied &&
+        strcmp(region, source->region) == 0 && now_ms - source->asked_ms < LIMIT_PEER_UNPOLLED_MS) {
+        return false;
+    }
+    source->position = position;
+    source->applied = applied;
+    source->asked_ms = now_ms;
+    source->due_ms = now_ms + LIMIT_DIRECTORY_ASK_MS;
+    return true;
+}
+
+/* Makes news->due_ms earlier if a region needs a query or a check before then. */
 static void ask_all(struct directory_news *news, const Redoubt__Directory *head, unsigned level,
-                    uint64_t now_ms) {
+                    uint64_t applied, uint64_t now_ms) {
     char region[LIMIT_REGION_NAME + 1] = "";
     char after[LIMIT_REGION_NAME + 1] = "";
 
@@ -220,10 +250,16 @@ static void ask_all(struct directory_news *news, const Redoubt__Directory *head,
             return;
         }
         memcpy(after, region, sizeof(after));
-        if (source->call == NULL && now_ms >= source->due_ms && is_member(news->options, region)) {
+        if (source->call != NULL || !is_member(news->options, region)) {
+            continue;
+        }
+        if (now_ms >= source->due_ms && begin_query(source, region, applied, now_ms)) {
             memcpy(source->region, region, sizeof(region));
             ask(source, head, level);
         }
+        const uint64_t due_ms = source->due_ms > now_ms ? source->due_ms : now_ms + CHECK_MS;
+
+        news->due_ms = due_ms < news->due_ms ? due_ms : news->due_ms;
     }
 }
 
@@ -240,23 +276,24 @@ static void look(struct directory_news *news, struct node *node, uint64_t now_ms
     struct view *view = view_new(news->options->engine);
     Redoubt__Directory *head = NULL;
     unsigned level = 0;
+    uint64_t applied = 0;
     const bool is_ready = view != NULL && view_level(view, &level) == OK &&
-                          level >= LEVEL_OF_HOME_MOVES &&
+                          view_applied(view, &applied) == OK && level >= LEVEL_OF_HOME_MOVES &&
                           directory_head(view, news->options->region, &head) == OK;
 
     for (size_t i = 0; i < ARRAY_LEN(news->sources) && news->proposal == NULL; i++) {
         if (news->sources[i].is_answered) {
             if (is_ready) {
                 take_answer(&news->sources[i], node, view, head);
+            } else {
+                news->sources[i].position = 0;
             }
             end_call(&news->sources[i]);
         }
     }
-    if (now_ms >= news->due_ms) {
-        news->due_ms = now_ms + LIMIT_DIRECTORY_ASK_MS;
-        if (is_ready) {
-            ask_all(news, head, level, now_ms);
-        }
+    news->due_ms = now_ms + LIMIT_DIRECTORY_ASK_MS;
+    if (is_ready) {
+        ask_all(news, head, level, applied, now_ms);
     }
     redoubt__directory__free_unpacked(head, NULL);
     view_free(view);

@@ -3,7 +3,6 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/metrics.h"
 #include "state/commands/apply.h"
 #include "state/commands/directory_level.h"
 #include "state/commands/envelope.h"
@@ -252,7 +251,6 @@ enum errc command_apply(struct txn *txn, const struct apply_context *context, co
         dated.copy_leave = command_copy_leave(message);
         group_gate_apply(txn, &dated, kind, message, result);
     }
-    metric_add_at(METRIC_FSM_COMMANDS, kind->type, 1);
     protobuf_c_message_free_unpacked(message, &apply_allocator);
     *ret_used = used;
     *ret = result;

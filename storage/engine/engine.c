@@ -276,8 +276,10 @@ static enum errc open_parts(struct engine *engine, const char *path, uint64_t ca
     enum errc code;
 
     engine->hot = hot_new(cache_bytes < LIMIT_RECORD_CACHE ? cache_bytes : LIMIT_RECORD_CACHE);
-    code = engine->hot != NULL ? engine_open_database(engine, path, cache_bytes, err)
-                               : err_default(err, ERR_NO_MEMORY);
+    engine->soft = soft_rows_new();
+    code = engine->hot != NULL && engine->soft != NULL
+               ? engine_open_database(engine, path, cache_bytes, err)
+               : err_default(err, ERR_NO_MEMORY);
     if (code == OK) {
         code = engine_check_format(engine, err);
     }
@@ -366,6 +368,7 @@ void engine_close(struct engine *engine) {
     }
     sync_counter_close(&engine->sync_counter);
     hot_free(engine->hot);
+    soft_rows_free(engine->soft);
     if (engine->cache != NULL) {
         rocksdb_cache_destroy(engine->cache);
     }

@@ -12,6 +12,7 @@
 #include "storage/engine/engine.h"
 #include "storage/engine/hot_records.h"
 #include "storage/engine/log_store.h"
+#include "storage/engine/soft_rows.h"
 #include "storage/engine/sync_counter.h"
 
 enum family { FAMILY_DEFAULT, FAMILY_LOG, FAMILY_META, FAMILY_STATE, FAMILY_INDEX, FAMILY_COUNT };
@@ -46,6 +47,7 @@ struct engine {
     bool is_scratch;
     uint64_t recovery_bytes; /* as in struct engine_options */
     struct hot_records *hot;
+    struct soft_rows *soft;
     struct sync_counter sync_counter;
     uint64_t commits; /* of log batches; the log writer's */
     struct log_span log;

@@ -151,6 +151,20 @@ bool group_majority_has(const Redoubt__Group *group, const Redoubt__GroupLog *lo
     return group_ticket_check(group, log, &ticket, NULL) == GROUP_ACK_STORED;
 }
 
+/* An inherited state may never have been acknowledged. It would then lose against another
+ * unacknowledged state with a higher ballot. A receipt can also be too vague about an old stamp. */
+bool group_needs_new_stamp(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                           uint64_t stamp) {
+    for (size_t i = 0; log->receipts != NULL && i < log->receipts->n_items; i++) {
+        const Redoubt__GroupReceipt *receipt = log->receipts->items[i];
+        if (stamp <= receipt->doubted && !receipt->is_listed) {
+            return true;
+        }
+    }
+    return !group_epochs_share_reign(epoch_of_stamp(log->history, log->n_history, stamp),
+                                     group->epoch);
+}
+
 bool group_peer_confirms_config(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
     return group_peer_agrees(group, peer) && peer->version == group->config->version &&
            group_peer_acknowledges(group, peer);

@@ -56,6 +56,9 @@ enum group_ack group_ticket_check(const Redoubt__Group *group, const Redoubt__Gr
 /* Returns true if a majority has reported all changes up to `stamp` to this primary. The members
  * may lack secrets that they cannot store. */
 bool group_majority_has(const Redoubt__Group *group, const Redoubt__GroupLog *log, uint64_t stamp);
+/* Returns true if the primary has to log the state with this stamp again before a read shows it. */
+bool group_needs_new_stamp(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                           uint64_t stamp);
 
 /* Returns true if the peer counts for the majority of a write, and has reported the same epoch and
  * the same version of the configuration as `group`. */

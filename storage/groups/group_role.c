@@ -1,5 +1,7 @@
 #include "storage/groups/group_role.h"
 
+#include "storage/engine/key.h"
+
 #include <string.h>
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
@@ -26,6 +28,13 @@ bool group_epochs_share_reign(const Redoubt__GroupEpoch *a, const Redoubt__Group
 
     in_term.term = b->term;
     return group_epoch_compare(&in_term, b) == 0;
+}
+
+uint64_t group_reign_digest(const Redoubt__GroupEpoch *epoch) {
+    const uint64_t numbers[] = {epoch->number, (uint64_t)epoch->began_ms, epoch->round,
+                                epoch->life};
+
+    return key_hash(key_hash(0, numbers, sizeof(numbers)), epoch->region, strlen(epoch->region));
 }
 
 bool group_is_older(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoch,

@@ -15,6 +15,8 @@ int group_epoch_compare(const Redoubt__GroupEpoch *a, const Redoubt__GroupEpoch 
 /* Returns true if the epochs differ at most in `term`. A reign lasts from a takeover until the
  * primary's region restarts or is replaced. */
 bool group_epochs_share_reign(const Redoubt__GroupEpoch *a, const Redoubt__GroupEpoch *b);
+/* Returns a hash that is equal for the epochs of one reign. */
+uint64_t group_reign_digest(const Redoubt__GroupEpoch *epoch);
 /* Returns true if a record with this epoch and configuration version supersedes `group`. */
 bool group_is_older(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoch,
                     uint64_t version);

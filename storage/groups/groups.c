@@ -87,7 +87,7 @@ enum errc view_group_log(const struct view *view, uint64_t id, Redoubt__GroupLog
     enum errc code = OK;
 
     key_of_group(&key, ROW_LOG, id);
-    *ret = view_get(view, true, &key, RECORD_GROUP_LOG, &code);
+    *ret = view_get_soft(view, true, &key, RECORD_GROUP_LOG, &code);
     return code;
 }
 
@@ -138,7 +138,7 @@ enum errc view_each_group_change(const struct view *view, uint64_t id, uint64_t 
 
     key_of_group(&prefix, ROW_CHANGE, id);
     key_of_change(&from, id, after);
-    scan_begin(&scan, view, &prefix, key_step(&from));
+    scan_begin_queue(&scan, view, &prefix, key_step(&from));
     while (scan_row(&scan)) {
         AUTO(group_change_release)
         Redoubt__GroupChange *change = scan_message(&scan, RECORD_GROUP_CHANGE);
@@ -159,8 +159,8 @@ enum errc view_each_group_pending(const struct view *view, uint64_t id, const ch
     struct scan scan;
 
     key_of_group(&prefix, ROW_PENDING, id);
-    scan_begin(&scan, view, &prefix,
-               key_of_name(&from, ROW_PENDING, id, after) ? key_step(&from) : NULL);
+    scan_begin_queue(&scan, view, &prefix,
+                     key_of_name(&from, ROW_PENDING, id, after) ? key_step(&from) : NULL);
     while (scan_row(&scan)) {
         AUTO(group_pending_release)
         Redoubt__GroupPending *pending = scan_message(&scan, RECORD_GROUP_PENDING);

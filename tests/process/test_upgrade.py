@@ -1,6 +1,7 @@
 """The steps of docs/upgrade.md with binaries of different releases: this one, the next, which knows one level more, and the one
 after that, which takes no region of this one's level (tests/process/CMakeLists.txt makes both). Nodes are changed one by one while clients
 work, back and forth until the level is raised, never back afterwards; what does not fit is refused with the reason, and changes nothing."""
+import concurrent.futures
 import pathlib
 import random
 import re
@@ -19,6 +20,7 @@ from releases import OF_LEVEL_12, RELEASES, UNNUMBERED, release_binary
 from runbook import REGION, SEED, Load, assert_same_on, members, region, status, wait_voter
 from test_group_home import findings
 from test_group_key_versions import DEFAULT, EVERYTHING, Mixed
+from test_group_majority import call
 
 NEXT, AFTER_NEXT = (str(pathlib.Path(BINARY).parent / "tests" / "process" / f"redoubt_ahead_{n}") for n in (1, 2))
 
@@ -346,3 +348,35 @@ def test_status_leads_to_the_repair_of_versions_that_joined_under_the_wrong_key(
         for secret in secrets:
             secret.check(cluster.regions)
         eventually(lambda: notice() is None, every=0.5, what="the end of the notice")
+
+
+def test_a_protected_account_keeps_its_far_writes_while_each_node_is_upgraded():
+    """Every write and every linearizable read goes through a member, so old and new nodes forward to each other."""
+    acknowledged = {}
+
+    def work(count, away=None):
+        for _ in range(count):
+            name, (via, other) = f"far/{len(acknowledged)}", rng.sample([node for node in cluster.nodes_of(WEST, EUROPE) if node != away], 2)
+            client = cluster.client(cluster.region_of(via), via=via, retries=8)
+            acknowledged[name] = client.create_secret(Name=name, SecretString=name)["VersionId"]
+            assert eventually(lambda: read_value(other, name)) == acknowledged[name]
+
+    def read_value(via, name):
+        found = call(cluster, via, "GetSecretValue", "linearizable", signed=cluster.region_of(via), SecretId=name)
+        assert found.status in (200, 503), found
+        return found.status == 200 and found.json["VersionId"]
+    rng = random.Random(SEED)
+    with Cluster(nodes=3) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        cluster.binaries = dict.fromkeys(cluster.nodes_of(), release_binary("0.4.0"))
+        cluster.start().wait_idle()
+        groups.command(cluster, EAST, "protect", "--yes")
+        for node in rng.sample(cluster.nodes_of(), 9):
+            working = pool.submit(work, 20, node)
+            cluster.stop(node)
+            del cluster.binaries[node]
+            cluster.start(node)
+            working.result()
+            work(5)
+        cluster.wait_idle()
+        cluster.kill(EAST)
+        assert {name: eventually(lambda: read_value(WEST, name)) for name in acknowledged} == acknowledged

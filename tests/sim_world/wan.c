@@ -178,13 +178,15 @@ static void post(struct sim_world *world, const struct delivery *from, const str
 void wan_call(struct sim_server *server, uint64_t id, unsigned to, const struct peer_call *call) {
     struct region *region = server->node.region;
     struct sim_world *world = region->world;
-    const struct delivery delivery = {.from = region,
-                                      .from_node = server->node.life->id,
-                                      .from_epoch = server->node.life->epoch,
-                                      .call = id,
-                                      .to = &world->regions[to],
-                                      .is_comparison = strcmp(call->path, COMPARE_PATH) == 0,
-                                      .is_probe = strcmp(call->path, GROUP_PROBE_PATH) == 0};
+    const struct delivery delivery = {
+        .from = region,
+        .from_node = server->node.life->id,
+        .from_epoch = server->node.life->epoch,
+        .call = id,
+        .to = &world->regions[to],
+        .is_comparison = strcmp(call->path, COMPARE_PATH) == 0,
+        .is_probe = strncmp(call->path, GROUP_PROBE_PATH, strlen(GROUP_PROBE_PATH)) == 0,
+        .known = group_probe_known(call->path, strlen(call->path))};
     uint64_t after_us;
 
     if (!delivery.is_probe) {
@@ -337,7 +339,7 @@ static void answer_probe(struct delivery *delivery, const struct sim_node *node)
 
     buf_init(&answer, LIMIT_PEER_BODY);
     const int status = shipper_answer_probe(delivery->to->servers[node->id].shipper,
-                                            delivery->from->group.name, &answer);
+                                            delivery->from->group.name, delivery->known, &answer);
 
     reply(delivery, (unsigned)status, &answer);
     buf_fini(&answer);

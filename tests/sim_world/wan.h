@@ -41,6 +41,7 @@ struct delivery {
     struct region *to;
     bool is_comparison; /* any node answers it */
     bool is_probe;      /* the leader answers a probe from memory */
+    uint32_t known;     /* the digest that a probe names */
     unsigned node;      /* that has taken it; 0: none yet */
     struct buf body;
     struct proposal *proposal; /* owned unless `is_proposed` */

@@ -318,6 +318,23 @@ bool transport_send_report(struct transport *transport, uint64_t to, struct fram
            stream_send_report(peer->stream, report);
 }
 
+void transport_send_heartbeat(struct transport *transport, uint64_t to, struct core_bytes command) {
+    struct peer *peer = peer_find(transport, to);
+
+    if (peer != NULL && peer->stream != NULL && peer->stream->phase == STREAM_OPEN) {
+        stream_send_heartbeat(peer->stream, command);
+    }
+}
+
+bool transport_takes_heartbeats(const struct transport *transport) {
+    for (const struct stream *stream = transport->streams; stream != NULL; stream = stream->next) {
+        if (stream->phase == STREAM_OPEN && stream->version_max < FRAME_VERSION_HEARTBEATS) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool transport_is_accepted(const struct transport *transport, uint64_t node) {
     for (const struct stream *stream = transport->streams; stream != NULL; stream = stream->next) {
         if (stream->peer == NULL && stream->phase == STREAM_OPEN && stream->node == node) {

@@ -87,6 +87,8 @@ struct transport_options {
     void (*recall_cb)(void *arg, uint64_t node, struct promises *ret, struct core_past *ret_past);
     /* Borrowed during the call, from which the same may be done. May be NULL. */
     void (*report_cb)(void *arg, uint64_t node, const struct frame_report *report);
+    /* Gets a command that a leader has deferred. It is borrowed during the call. May be NULL. */
+    void (*heartbeat_cb)(void *arg, uint64_t node, struct core_bytes command);
     void *arg;
 };
 
@@ -121,6 +123,11 @@ bool transport_send_place(struct transport *transport, uint64_t to, uint64_t nod
 
 /* The same with a report, in which transport_send_report sets FRAME_HAS_TWIN. */
 bool transport_send_report(struct transport *transport, uint64_t to, struct frame_report *report);
+
+/* Sends a command of at most FRAME_HEARTBEAT_MAX bytes. It is dropped like a report. */
+void transport_send_heartbeat(struct transport *transport, uint64_t to, struct core_bytes command);
+/* Returns false if a connected node runs a release that does not understand such commands. */
+bool transport_takes_heartbeats(const struct transport *transport);
 
 /* Read certificate, key and authority again for streams that begin from now on. On failure the old
  * ones stay in use. */

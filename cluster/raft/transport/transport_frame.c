@@ -40,6 +40,8 @@ static uint32_t payload_most(uint32_t kind) {
         return FRAME_PLACE_MAX;
     case FRAME_REPORT:
         return FRAME_REPORT_MAX;
+    case FRAME_HEARTBEAT:
+        return FRAME_HEARTBEAT_MAX;
     default:
         return 0;
     }

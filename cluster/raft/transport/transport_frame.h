@@ -14,6 +14,7 @@
  *   3 PLACE    since version 2: u64 another node, and the address that it has told the sender
  *   4 REPORT   since version 3: u8 flags of the sender (enum frame_flags), u64 its leader or 0;
  *              from a leader, for each member what that has promised: u64 node, run, term, index
+ *   5 HEARTBEAT  since version 4: one enveloped command that the leader has deferred
  *
  * A stream is spoken in the newest version of both. Each side's first frame is its hello and there
  * is no second one; the side that was dialled sends nothing else. Pure. */
@@ -30,7 +31,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum frame_kind { FRAME_HELLO = 1, FRAME_MESSAGE = 2, FRAME_PLACE = 3, FRAME_REPORT = 4 };
+enum frame_kind {
+    FRAME_HELLO = 1,
+    FRAME_MESSAGE = 2,
+    FRAME_PLACE = 3,
+    FRAME_REPORT = 4,
+    FRAME_HEARTBEAT = 5
+};
 
 /* On the wire: for ever. */
 enum frame_flags {
@@ -47,13 +54,15 @@ enum {
     FRAME_VERSION = 1, /* the oldest that this release speaks */
     FRAME_VERSION_PLACES = 2,
     FRAME_VERSION_REPORTS = 3,
-    FRAME_VERSION_NEWEST = FRAME_VERSION_REPORTS,
+    FRAME_VERSION_HEARTBEATS = 4,
+    FRAME_VERSION_NEWEST = FRAME_VERSION_HEARTBEATS,
     FRAME_HEADER = 8,
     FRAME_HELLO_MAX = 1024, /* with room for what comes */
     FRAME_PLACE_MAX = 8 + LIMIT_ADDRESS,
     FRAME_REPORT_HEAD = 1 + 8,
     FRAME_REPORT_ROW = 4 * 8,
     FRAME_REPORT_MAX = FRAME_REPORT_HEAD + LIMIT_PEERS * FRAME_REPORT_ROW,
+    FRAME_HEARTBEAT_MAX = 16 * 1024,
     FRAME_MAX = FRAME_HEADER + CORE_MESSAGE_MAX
 };
 

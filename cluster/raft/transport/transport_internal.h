@@ -133,6 +133,7 @@ MUSTCHECK bool stream_send(struct stream *stream, struct core_bytes message);
 /* False also when the other side's release knows no places, or no reports. */
 MUSTCHECK bool stream_send_place(struct stream *stream, const struct frame_place *place);
 MUSTCHECK bool stream_send_report(struct stream *stream, const struct frame_report *report);
+bool stream_send_heartbeat(struct stream *stream, struct core_bytes command);
 /* Hands what is queued to the socket as far as it takes it. May close the stream. */
 void stream_flush(struct stream *stream);
 /* Ends it if the other side does not know the level that we need. */

@@ -214,6 +214,14 @@ bool stream_send_report(struct stream *stream, const struct frame_report *report
            queue_frame(stream, frame, frame_report_encode(report, frame), (struct core_bytes){0});
 }
 
+bool stream_send_heartbeat(struct stream *stream, struct core_bytes command) {
+    uint8_t header[FRAME_HEADER];
+
+    frame_header_encode(FRAME_HEARTBEAT, command.len, header);
+    return stream->version_max >= FRAME_VERSION_HEARTBEATS &&
+           queue_frame(stream, header, sizeof(header), command);
+}
+
 /* Moves the next of what is queued, as much as one write takes, into the empty `cipher`. */
 static enum errc encrypt_next(struct stream *stream, struct err *err) {
     size_t room = tls_stream_is_open(stream->tls) ? TLS_STREAM_WRITE_MAX : 0;
@@ -480,6 +488,10 @@ static void on_frame(struct stream *stream, enum frame_kind kind, struct core_by
         options->message_cb(options->arg, stream->node, payload);
     } else if (kind == FRAME_REPORT) {
         on_report(stream, payload);
+    } else if (kind == FRAME_HEARTBEAT) {
+        if (options->heartbeat_cb != NULL) {
+            options->heartbeat_cb(options->arg, stream->node, payload);
+        }
     } else if (frame_place_decode(payload, &place) != OK) {
         stream_close(stream, "an address announcement is malformed");
     } else if (options->place_cb != NULL) {

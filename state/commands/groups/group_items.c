@@ -515,7 +515,8 @@ static bool apply_items(struct group_work *work, Redoubt__InboundItem *const *it
                                   .item = &item,
                                   .place = i,
                                   .local = state_secret(work->txn, account, name),
-                                  .pending = group_pending_get(work, name),
+                                  .pending =
+                                      work->log->pending > 0 ? group_pending_get(work, name) : NULL,
                                   .kept_bytes = &kept_bytes,
                                   .sender = sender,
                                   .is_from_primary = is_from_primary};

@@ -147,20 +147,6 @@ static void ticket_add(Redoubt__GroupTicket *ticket, const char *name, uint64_t 
     append_hash(&ticket->names, &ticket->n_names, name);
 }
 
-/* An inherited state may never have been acknowledged. It would then lose against another
- * unacknowledged state with a higher ballot. A receipt can also be too vague about an old stamp. */
-static bool needs_new_stamp(const Redoubt__Group *group, const Redoubt__GroupLog *log,
-                            uint64_t stamp) {
-    for (size_t i = 0; log->receipts != NULL && i < log->receipts->n_items; i++) {
-        const Redoubt__GroupReceipt *receipt = log->receipts->items[i];
-        if (stamp <= receipt->doubted && !receipt->is_listed) {
-            return true;
-        }
-    }
-    return !group_epochs_share_reign(epoch_of_stamp(log->history, log->n_history, stamp),
-                                     group->epoch);
-}
-
 /* Moves the name's row to the end of the log. The versions keep their stamps, so no value is sent
  * again. */
 static void restamp(struct txn *txn, const struct apply_context *context,
@@ -188,7 +174,7 @@ static uint64_t stamp_to_confirm(struct txn *txn, const struct apply_context *co
     }
     if (secret != NULL && secret->group == NULL) {
         group_adopt_secret(txn, context, group, secret);
-    } else if (stamp != 0 && needs_new_stamp(group, log, stamp)) {
+    } else if (stamp != 0 && group_needs_new_stamp(group, log, stamp)) {
         MARK(STATE_RESTAMPED);
         restamp(txn, context, group, stamp, secret);
     } else {

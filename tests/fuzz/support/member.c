@@ -317,7 +317,7 @@ static void detect(const char *sender, unsigned rounds) {
         recorded_world_advance(ROUND_MS);
     }
     buf_init(&answer, LIMIT_HTTP_BODY);
-    (void)group_detector_answer(member.detector, sender, &answer);
+    (void)group_detector_answer(member.detector, sender, 0, &answer);
 }
 
 /* `redoubt status` and the metrics compute with the numbers that the members have reported. */

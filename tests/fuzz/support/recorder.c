@@ -167,7 +167,7 @@ static void save_probe(struct peer_call *call) {
 }
 
 enum errc __wrap_peer_client_call(struct peer_client *client, struct peer_call *call) {
-    if (strcmp(call->path, GROUP_PROBE_PATH) == 0) {
+    if (strncmp(call->path, GROUP_PROBE_PATH, strlen(GROUP_PROBE_PATH)) == 0) {
         probe_done = call->done_cb;
         call->done_cb = save_probe;
     }

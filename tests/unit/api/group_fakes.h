@@ -89,6 +89,18 @@ enum errc view_group_pending(const struct view *view, uint64_t id, const char *n
     return OK;
 }
 
+enum errc view_group_head(const struct view *view, uint64_t id, uint64_t *ret) {
+    *ret = 0;
+    return OK;
+}
+
+enum errc view_each_group_change(const struct view *view, uint64_t id, uint64_t after,
+                                 bool (*each)(void *arg, uint64_t stamp,
+                                              const Redoubt__GroupChange *change),
+                                 void *arg) {
+    return OK;
+}
+
 enum errc view_each_group_pending(const struct view *view, uint64_t id, const char *after,
                                   bool (*each)(void *arg, const Redoubt__GroupPending *pending),
                                   void *arg) {

@@ -159,7 +159,7 @@ static int status_for(const char *region) {
     struct buf out;
 
     buf_init(&out, LIMIT_HTTP_BODY);
-    const int status = group_detector_answer(t.detector, region, &out);
+    const int status = group_detector_answer(t.detector, region, 0, &out);
 
     assert_int_equal(out.len > 0, status == 200);
     buf_fini(&out);
@@ -211,6 +211,41 @@ static void test_only_a_member_gets_an_opinion(void **state) {
     assert_int_equal(status_for(WEST), 200);
     assert_int_equal(status_for("ap-south-1"), 403);
     assert_int_equal(status_for(""), 403);
+}
+
+/* The caller frees the result. */
+static Redoubt__GroupOpinions *answer_for(uint32_t known) {
+    AUTO(buf_fini) struct buf out;
+
+    buf_init(&out, LIMIT_HTTP_BODY);
+    assert_int_equal(group_detector_answer(t.detector, WEST, known, &out), 200);
+    return redoubt__group_opinions__unpack(NULL, out.len, out.data);
+}
+
+static void test_a_caller_who_knows_the_opinions_gets_only_the_times(void **state) {
+    char path[GROUP_PROBE_PATH_MAX];
+
+    create_group(true);
+    run(STEP_MS);
+    Redoubt__GroupOpinions *full = answer_for(0);
+
+    group_probe_path(path, GROUP_PROBE_PATH, full->digest);
+    assert_int_equal(group_probe_known(path, strlen(path)), full->digest);
+    assert_int_equal(group_probe_known(path, strlen(path) - 1), 0);
+    run(200);
+    Redoubt__GroupOpinions *times = answer_for(full->digest);
+
+    assert_int_equal(times->n_items, 0);
+    assert_int_equal(times->wall_ms, KIT_NOW);
+    t.node.status.applied++;
+    run(200);
+    Redoubt__GroupOpinions *changed = answer_for(full->digest);
+
+    assert_int_equal(changed->n_items, 1);
+    assert_int_not_equal(changed->position, full->position);
+    redoubt__group_opinions__free_unpacked(full, NULL);
+    redoubt__group_opinions__free_unpacked(times, NULL);
+    redoubt__group_opinions__free_unpacked(changed, NULL);
 }
 
 static void test_a_node_that_cannot_serve_has_no_opinion(void **state) {
@@ -311,6 +346,8 @@ int main(void) {
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_manual_group_is_probed_too, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_only_a_member_gets_an_opinion, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_caller_who_knows_the_opinions_gets_only_the_times,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_node_that_cannot_serve_has_no_opinion, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_probes_are_bounded_and_go_round_the_nodes, set_up,
