@@ -469,8 +469,8 @@ static enum errc make_proposal(struct work *work, struct proposal **ret, struct 
     /* An empty batch without a watermark asks whether this region can commit. */
     if (work->wire->n_items == 0 && (work->is_group || command.has_complete_ms) &&
         (receive.page == NULL || receive.page->after == receive.page->through)) {
-        proposal->heartbeat_stream = wire_heartbeat_stream(
-            proposal->type, work->is_group ? receive.report->id : 0, command.from_region);
+        proposal->heartbeat_stream = wire_heartbeat_stream(proposal->type, command.from_region,
+                                                           work->is_group ? receive.report : NULL);
     }
     *ret = proposal;
     return OK;

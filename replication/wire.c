@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/wipe.h"
 #include "storage/engine/key.h"
+#include "storage/groups/group_role.h"
 
 #include <string.h>
 
@@ -100,8 +101,15 @@ enum errc wire_read_verdicts(struct wire_memory *memory, const uint8_t *data, si
     return OK;
 }
 
-uint64_t wire_heartbeat_stream(unsigned type, uint64_t id, const char *region) {
-    const uint64_t numbers[] = {type, id, key_hash(0, region, strlen(region))};
+/* A candidate gives up a member that has promised when the stored time of contact is old. The
+ * messages of such a member are therefore always committed. */
+uint64_t wire_heartbeat_stream(unsigned type, const char *region,
+                               const Redoubt__GroupReport *report) {
+    const uint64_t numbers[] = {type, report != NULL ? report->id : 0,
+                                key_hash(0, region, strlen(region))};
 
+    if (report != NULL && group_epoch_compare(report->self->epoch, report->self->promised) != 0) {
+        return 0;
+    }
     return key_hash(0, numbers, sizeof(numbers)) | 1;
 }

@@ -50,8 +50,9 @@ MUSTCHECK enum errc wire_read_batch(struct wire_memory *memory, const uint8_t *d
 MUSTCHECK enum errc wire_read_verdicts(struct wire_memory *memory, const uint8_t *data, size_t len,
                                        Redoubt__WireVerdicts **ret);
 
-/* Returns a value for proposal.heartbeat_stream. `type` is the command's, and `id` names a failover
- * group or is 0. */
-uint64_t wire_heartbeat_stream(unsigned type, uint64_t id, const char *region);
+/* Returns the value of proposal.heartbeat_stream for a message of `region` that has no items.
+ * `type` is the command's. `report` is NULL for a watermark. */
+uint64_t wire_heartbeat_stream(unsigned type, const char *region,
+                               const Redoubt__GroupReport *report);
 
 #endif

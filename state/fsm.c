@@ -7,7 +7,6 @@
 #include "state/commands/groups/group_epochs.h"
 #include "state/commands/lives.h"
 #include "storage/recent_changes.h"
-#include "storage/soft_state.h"
 #include "storage/txn.h"
 
 #include <stdio.h>
@@ -208,23 +207,26 @@ static struct apply_context context_at(struct fsm *fsm, uint64_t index, unsigned
 }
 
 /* The command runs at the applied index, so its response names no log position that may be lost. */
-Redoubt__Result *fsm_rehearse(struct fsm *fsm, const uint8_t *data, size_t len) {
-    Redoubt__Result *result = NULL;
+enum rehearsal fsm_rehearse(struct fsm *fsm, const uint8_t *data, size_t len,
+                            Redoubt__Result **ret) {
     size_t used = 0;
 
+    *ret = NULL;
     if (!fsm_has_region(fsm)) {
-        return NULL;
+        return REHEARSAL_NEWS;
     }
     const struct apply_context context = context_at(fsm, fsm->applied, 0);
 
     txn_begin_rehearsal(fsm->txn);
-    const enum errc code = command_apply(fsm->txn, &context, data, len, &used, &result);
+    const enum errc code = command_apply(fsm->txn, &context, data, len, &used, ret);
+    const enum rehearsal change = txn_end_rehearsal(fsm->txn);
 
-    if (!txn_end_rehearsal(fsm->txn) || code != OK || result->code != OK) {
-        command_result_free(result);
-        return NULL;
+    if (change != REHEARSAL_NEWS && code == OK && (*ret)->code == OK) {
+        return change;
     }
-    return result;
+    command_result_free(*ret);
+    *ret = NULL;
+    return REHEARSAL_NEWS;
 }
 
 static void apply_commands(struct fsm *fsm, uint64_t index, const struct core_entry *entry) {

@@ -11,6 +11,7 @@
 #include "state/commands/command.h"
 #include "storage/engine/engine.h"
 #include "storage/log_entry.h"
+#include "storage/soft_state.h"
 #include "storage/view.h"
 
 #include <stdbool.h>
@@ -55,8 +56,10 @@ struct fsm_callbacks {
 void fsm_apply(struct fsm *fsm, uint64_t first, const struct core_entry *entries, size_t n,
                const struct fsm_callbacks *callbacks);
 
-/* Runs one enveloped heartbeat without committing it. Returns its owned result if it succeeds and
- * changes only soft fields (storage/soft_state.h). Otherwise returns NULL, and has no effect. */
-Redoubt__Result *fsm_rehearse(struct fsm *fsm, const uint8_t *data, size_t len);
+/* Runs one enveloped heartbeat without committing it (storage/soft_state.h). *ret is its owned
+ * result, or NULL with REHEARSAL_NEWS, which has no effect. A command that is refused counts as
+ * news. */
+enum rehearsal fsm_rehearse(struct fsm *fsm, const uint8_t *data, size_t len,
+                            Redoubt__Result **ret);
 
 #endif

@@ -78,42 +78,45 @@ static bool differs_softly(enum record_kind kind, const struct held *former, con
     return !undone.failed && undone.len > 0 && is_equal(former, undone.data, undone.len);
 }
 
-/* Returns true if the changed row differs at most in soft fields. With `keeps`, it becomes visible.
- */
-static bool take_row(const struct txn *txn, const struct hot_row *row, bool keeps) {
+/* Compares the row with its visible version. With `keeps`, a changed row becomes that version. */
+static enum rehearsal take_row(const struct txn *txn, const struct hot_row *row, bool keeps) {
     struct view stored = txn->view;
-    AUTO(view_release) struct held base = {.data = NULL}, former = {.data = NULL};
+    AUTO(view_release) struct held base = {.data = NULL};
+    AUTO(view_release) struct held former = {.data = NULL};
     struct key key = {.len = row->key_len};
 
     stored.changes = NULL;
     memcpy(key.data, row->key, row->key_len);
     if (row->data == NULL || view_hold(&stored, FAMILY_STATE, &key, &base) != OK ||
         view_hold_soft(&stored, &key, &former) != OK) {
-        return false;
+        return REHEARSAL_NEWS;
     }
     if (is_equal(&former, row->data, row->len)) {
-        return true;
+        return REHEARSAL_NOTHING;
     }
-    if (keeps) {
-        const struct hot_row under = {FAMILY_STATE, key.data, key.len, base.data, base.len};
+    const struct hot_row under = {FAMILY_STATE, key.data, key.len, base.data, base.len};
+    const bool is_soft = keeps
+                             ? soft_rows_put(txn->engine->soft, &under, row->data, row->len)
+                             : differs_softly(RECORD_GROUP_LOG, &former, row->data, row->len) ||
+                                   differs_softly(RECORD_WATERMARK, &former, row->data, row->len) ||
+                                   differs_softly(RECORD_CONTACT, &former, row->data, row->len);
 
-        return soft_rows_put(txn->engine->soft, &under, row->data, row->len);
-    }
-    return differs_softly(RECORD_GROUP_LOG, &former, row->data, row->len) ||
-           differs_softly(RECORD_WATERMARK, &former, row->data, row->len) ||
-           differs_softly(RECORD_CONTACT, &former, row->data, row->len);
+    return is_soft ? REHEARSAL_SOFT : REHEARSAL_NEWS;
 }
 
-static bool take_rows(const struct txn *txn, bool keeps) {
+static enum rehearsal take_rows(const struct txn *txn, bool keeps) {
     const struct changes *changes = &txn->changes[FAMILY_STATE];
+    enum rehearsal largest = REHEARSAL_NOTHING;
     struct hot_row row;
 
-    for (size_t i = 0; i < changes->n; i++) {
-        if (changes_row(changes, i, FAMILY_STATE, &row) && !take_row(txn, &row, keeps)) {
-            return false;
-        }
+    for (size_t i = 0; i < changes->n && largest != REHEARSAL_NEWS; i++) {
+        const enum rehearsal change = changes_row(changes, i, FAMILY_STATE, &row)
+                                          ? take_row(txn, &row, keeps)
+                                          : REHEARSAL_NOTHING;
+
+        largest = change > largest ? change : largest;
     }
-    return true;
+    return largest;
 }
 
 void txn_begin_rehearsal(struct txn *txn) {
@@ -121,11 +124,13 @@ void txn_begin_rehearsal(struct txn *txn) {
     txn->view.is_rehearsal = true;
 }
 
-bool txn_end_rehearsal(struct txn *txn) {
-    const bool is_soft = txn->changes[FAMILY_INDEX].n == 0 && txn->n_dirty == 0 &&
-                         take_rows(txn, false) && take_rows(txn, true);
+enum rehearsal txn_end_rehearsal(struct txn *txn) {
+    enum rehearsal change = txn->changes[FAMILY_INDEX].n > 0 || txn->n_dirty > 0
+                                ? REHEARSAL_NEWS
+                                : take_rows(txn, false);
 
+    change = change == REHEARSAL_SOFT ? take_rows(txn, true) : change;
     txn->view.is_rehearsal = false;
     txn_discard(txn);
-    return is_soft;
+    return change;
 }

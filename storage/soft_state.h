@@ -11,9 +11,12 @@
 
 #include "storage/txn.h"
 
+/* The largest change that a rehearsal has made. */
+enum rehearsal { REHEARSAL_NOTHING, REHEARSAL_SOFT, REHEARSAL_NEWS };
+
 /* The transaction must be empty. */
 void txn_begin_rehearsal(struct txn *txn);
-/* Empties the transaction. Returns true if it has changed only soft fields, which are then kept. */
-MUSTCHECK bool txn_end_rehearsal(struct txn *txn);
+/* Empties the transaction, and keeps its changes if they are all soft. */
+MUSTCHECK enum rehearsal txn_end_rehearsal(struct txn *txn);
 
 #endif

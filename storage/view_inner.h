@@ -117,7 +117,7 @@ bool scan_is_before_first(const struct view *view, const struct key *space,
                           const struct key *prefix);
 /* Shortens the ranges into which a row with this key falls. */
 void dead_ranges_put(struct dead_ranges *dead, const struct key *key);
-/* The same as scan_begin over any family and in both directions: descending, from the last key at
+/* Works like scan_begin over any family and in both directions: descending, from the last key at
  * or before `from` (NULL: from the last one). */
 void scan_begin_in(struct scan *scan, const struct view *view, enum family family,
                    const struct key *prefix, const struct key *from, bool descending);

@@ -19,8 +19,7 @@ struct forward_origin {
     bool seeks_version;  /* a member has sent this read to its primary, because it lacks the version
                           */
     struct directory_position refused_at; /* see struct route */
-    uint64_t
-        vouch; /* of the member that has forwarded a read (storage/groups/group_vouch.h), or 0 */
+    uint64_t vouch;                       /* see storage/groups/group_vouch.h; 0 without one */
 };
 
 void forward_path_write(const struct forward_origin *origin, bool to_leader,

@@ -73,12 +73,9 @@ static bool may_defer(const struct node *node, const struct proposal *proposal) 
            (node->transport == NULL || transport_takes_heartbeats(node->transport));
 }
 
-bool node_heartbeats_defer(struct node *node, struct proposal *proposal) {
+/* Returns false if memory runs out. */
+static bool keep(struct node *node, const struct proposal *proposal) {
     struct node_heartbeats *heartbeats = &node->heartbeats;
-
-    if (!may_defer(node, proposal)) {
-        return false;
-    }
     struct proposal *copy = calloc(1, sizeof(*copy));
 
     if (copy == NULL) {
@@ -89,20 +86,35 @@ bool node_heartbeats_defer(struct node *node, struct proposal *proposal) {
                               .done_cb = proposal_free};
     buf_init(&copy->command, FRAME_HEARTBEAT_MAX);
     buf_append(&copy->command, proposal->command.data, proposal->command.len);
-    proposal->result = copy->command.failed
-                           ? NULL
-                           : fsm_rehearse(node->fsm, copy->command.data, copy->command.len);
-    if (proposal->result == NULL) {
+    if (copy->command.failed) {
         proposal_free(copy);
         return false;
     }
-    proposal->index = fsm_applied(node->fsm);
     heartbeats->since_ms = heartbeats->n > 0 ? heartbeats->since_ms : node_now(node);
     drop(node, copy->heartbeat_stream);
     message_list_push(&heartbeats->deferred, &copy->message);
     heartbeats->n++;
     heartbeats->bytes += copy->command.len;
     share(node, copy);
+    return true;
+}
+
+/* A command without any effect is not kept. It may have been ignored because of a time that only
+ * the command before it would commit. */
+bool node_heartbeats_defer(struct node *node, struct proposal *proposal) {
+    if (!may_defer(node, proposal)) {
+        return false;
+    }
+    Redoubt__Result *result = NULL;
+    const enum rehearsal change =
+        fsm_rehearse(node->fsm, proposal->command.data, proposal->command.len, &result);
+
+    if (change == REHEARSAL_NEWS || (change == REHEARSAL_SOFT && !keep(node, proposal))) {
+        command_result_free(result);
+        return false;
+    }
+    proposal->result = result;
+    proposal->index = fsm_applied(node->fsm);
     return true;
 }
 
@@ -122,6 +134,9 @@ void node_heartbeats_tick(struct node *node) {
 void node_heartbeats_hear(struct node *node, uint64_t from, struct core_bytes command) {
     if (from == core_leader_id(node->core) && !node_is_outdated(node) &&
         !engine_is_damaged(node->options.engine)) {
-        command_result_free(fsm_rehearse(node->fsm, command.data, command.len));
+        Redoubt__Result *result = NULL;
+
+        (void)fsm_rehearse(node->fsm, command.data, command.len, &result);
+        command_result_free(result);
     }
 }

@@ -164,7 +164,7 @@ static void take_report(const struct group_call *call, Redoubt__GroupReport *rep
     set_next(lane, COMMAND_GROUP_ANSWERED, &command.base, call->is_awaited);
     if (lane->next != NULL && !has_progress) {
         lane->next->heartbeat_stream =
-            wire_heartbeat_stream(COMMAND_GROUP_ANSWERED, lane->id, lane->region);
+            wire_heartbeat_stream(COMMAND_GROUP_ANSWERED, lane->region, report);
     }
 }
 

@@ -36,7 +36,7 @@ struct probed_region {
     char region[LIMIT_REGION_NAME + 1];
     bool is_used, was_used; /* it is included in the next round, and was in the last one */
     bool is_attended;       /* in this round */
-    bool is_calm;           /* as of the last round */
+    bool is_calm;           /* in the last round */
     bool rests;             /* it was calm when it last answered, so a longer silence is normal */
     struct contact contact;
     Redoubt__GroupOpinions *opinions; /* owned; NULL before the first response of a leader */

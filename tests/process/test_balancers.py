@@ -127,6 +127,7 @@ def test_a_shipped_configuration(kind):
         cluster.kill(WEST)
         cluster.kill(EAST)
         eventually(lambda: BEHIND in clients[0].describe_secret(SecretId=NAME)["ResponseMetadata"]["HTTPHeaders"])
+        time.sleep(2)  # HAProxy closes the node's connections when it stops counting the node as current
         for client in clients * 2:
             strict = call(connect(cluster, cluster.balancer_port, CLIENT), cluster, cluster.balancer_port, [("x-redoubt-member", "current")])
             assert strict.status == 504 and read().status == 200, "a refusal has taken the last region out of the balancer"

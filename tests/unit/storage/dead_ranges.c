@@ -93,7 +93,7 @@ static void test_a_row_that_returns_is_found(void **state) {
     txn_begin_rehearsal(txn);
     txn_delete_group_change(txn, ID, 1);
     assert_int_equal(first_after(0), 4);
-    assert_false(txn_end_rehearsal(txn));
+    assert_int_equal(txn_end_rehearsal(txn), REHEARSAL_NEWS);
     assert_int_equal(first_after(0), 1);
 }
 

@@ -48,7 +48,7 @@ static int64_t heard_by_readers(void) {
 static bool rehearse(int64_t heard_ms, uint64_t cursor) {
     txn_begin_rehearsal(txn);
     put_log(heard_ms, cursor);
-    return txn_end_rehearsal(txn);
+    return txn_end_rehearsal(txn) != REHEARSAL_NEWS;
 }
 
 static int set_up(void **state) {
@@ -82,6 +82,13 @@ static void test_a_committed_change_ends_the_soft_version(void **state) {
     assert_int_equal(heard_by_readers(), STORED_MS);
 }
 
+static void test_a_repeated_time_changes_nothing(void **state) {
+    assert_true(rehearse(STORED_MS + BEAT_MS, 1));
+    txn_begin_rehearsal(txn);
+    put_log(STORED_MS + BEAT_MS, 1);
+    assert_int_equal(txn_end_rehearsal(txn), REHEARSAL_NOTHING);
+}
+
 static void test_news_is_not_kept(void **state) {
     assert_false(rehearse(STORED_MS + BEAT_MS, 2));
     assert_false(rehearse(STORED_MS + LIMIT_GROUP_SILENCE_MS, 1));
@@ -90,7 +97,7 @@ static void test_news_is_not_kept(void **state) {
     txn_begin_rehearsal(txn);
     put_log(STORED_MS + BEAT_MS, 1);
     txn_put_group_head(txn, ID, 5);
-    assert_false(txn_end_rehearsal(txn));
+    assert_int_equal(txn_end_rehearsal(txn), REHEARSAL_NEWS);
 
     txn_commit(txn, ++applied);
     uint64_t head = 1;
@@ -118,7 +125,7 @@ static void test_a_watermark_is_soft_only_while_nothing_waits(void **state) {
         txn_commit(txn, ++applied);
         txn_begin_rehearsal(txn);
         put_watermark(STORED_MS + BEAT_MS, waiting);
-        assert_int_equal(txn_end_rehearsal(txn), waiting == 0);
+        assert_int_equal(txn_end_rehearsal(txn), waiting == 0 ? REHEARSAL_SOFT : REHEARSAL_NEWS);
         struct view *view = view_new(engine);
 
         assert_int_equal(view_watermark(view, west, &seen), OK);
@@ -134,6 +141,7 @@ int main(void) {
             test_readers_see_the_latest_time_and_commands_the_stored_one, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_committed_change_ends_the_soft_version, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_a_repeated_time_changes_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_news_is_not_kept, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_watermark_is_soft_only_while_nothing_waits, set_up,
                                         tear_down),
