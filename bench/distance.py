@@ -104,7 +104,7 @@ def main() -> None:
     parser.add_argument("--stores", nargs="+", choices=("redoubt", "etcd"), default=("redoubt", "etcd"))
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the moments of death")
     parser.add_argument("--secrets", type=int, default=5000, help="in each store")
-    parser.add_argument("--idle-seconds", type=float, default=60, help="of one turn")
+    parser.add_argument("--idle-seconds", type=float, default=40, help="of one turn; the rarest messages have this period")
     parser.add_argument("--turns", type=int, default=5, help="the figures are the medians")
     options = parser.parse_args()
     if os.geteuid() != 0:

@@ -303,15 +303,15 @@ def rows(round_trip_ms: float, loss: float) -> list[tuple[str, str, str, str]]:
           for clients in CLIENTS[:3]),
         ("a write at the primary after a random pause: p50 (slowest)", "{sparse p50:.1f} ({sparse max:.0f}) ms", *latency),
         ("a write in another region: p50", "{elsewhere p50:.1f} ms", "", ""),
-        ("writes a second, 256 clients (ratio to etcd)", "{writes 256 rate:,.0f} ({writes 256 ratio:.2f})", "1.1", "3,000"),
-        ("writes a second, 1,024 clients (ratio to etcd)", "{writes 1024 rate:,.0f} ({writes 1024 ratio:.2f})", "1.5", "3"),
+        ("writes a second, 256 clients (ratio to etcd)", "{writes 256 rate:,.0f} ({writes 256 ratio:.2f})", "", ""),
+        ("writes a second, 1,024 clients (ratio to etcd)", "{writes 1024 rate:,.0f} ({writes 1024 ratio:.2f})", "", ""),
         ("CPU of one of those writes: the primary; all sites", "{writes 1024 own_us:.0f}; {writes 1024 all_us:.0f} µs", "", ""),
         ("a local read in another region: p50", "{local read:.1f} ms", "", ""),
         ("a linearizable read at the primary: p50", "{linearizable read 0:.1f} ms", "", ""),
         ("a linearizable read in another region: p50", "{linearizable read 1:.1f} ms", "", ""),
         (f"{loss:g} % packet loss, 1 client: p50 (p99)", load("loss", 1), "", ""),
         (f"{loss:g} % packet loss, 256 clients: p50 (p99)", load("loss", 256), "", ""),
-        (f"{loss:g} % packet loss, 256 clients: writes a second (ratio to etcd)", "{loss 256 rate:,.0f} ({loss 256 ratio:.2f})", "1.2", "2"),
+        (f"{loss:g} % packet loss, 256 clients: writes a second (ratio to etcd)", "{loss 256 rate:,.0f} ({loss 256 ratio:.2f})", "", ""),
     ]
 
 

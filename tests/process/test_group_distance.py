@@ -12,7 +12,7 @@ from test_group_automatic import NAME, both_ways, deployment, links, write
 from test_group_majority import call, put
 from timing import within
 
-pytestmark = pytest.mark.simulated
+pytestmark = [pytest.mark.simulated, pytest.mark.only_simulated]
 ROUND_TRIP = 0.2
 BARRIERS = 'redoubt_fsm_commands_total{command="GROUP_BARRIER"}'
 APPLIED = "redoubt_raft_applied_index"
