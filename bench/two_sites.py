@@ -57,7 +57,7 @@ def deployment(has_witness: bool) -> Iterator[Deployment]:
 def miss_secrets(cluster: Deployment, n_secrets: int) -> None:
     """The second site misses all these secrets, so it must take them from the third place. It stays the preferred primary."""
     set_links(cluster, [set(SITES)])
-    print(cluster.load("prepare", 256, n_secrets, "app/many"), flush=True)
+    print(cluster.load("prepare", 768, n_secrets, "app/many"), flush=True)
 
 
 def pause_after_backlog(cluster: Deployment) -> float:
