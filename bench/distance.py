@@ -6,7 +6,7 @@
 The regions, their network and etcd are those of bench/majority.py. docs/reference/performance.md has the figures.
 
 calls     One client makes 25 writes and 25 linearizable reads in a region that is not the primary, each on a new connection.
-idle      No client calls. The bytes between the sites include their IP and TCP headers. The bytes to a disk are the pages that the server has dirtied.
+idle      No client calls. The bytes between the sites include IP and TCP headers. The bytes to a disk are the pages that the server has dirtied.
 failures  The primary is destroyed, as in bench/majority.py.
 backlog   The second site has missed 100,000 secrets when the primary dies, as in bench/witness.py. Each turn has a new deployment.
 
