@@ -450,6 +450,23 @@ def test_the_backups_of_an_absent_site_come_with_a_warning(cluster, region, how)
         assert (current.returncode, current.stderr) == (0, "")
 
 
+def test_an_idle_site_was_not_behind(cluster):
+    """An idle region commits the times of its heartbeats only every 20 seconds."""
+    moment(cluster)
+    time.sleep(30)
+    times = []
+    for _ in range(8):
+        time.sleep(3)
+        times.append(now())
+    time.sleep(0.05)
+    clients(cluster)[2].put_secret_value(SecretId=NAME, SecretString="a mistake")
+    moment(cluster)
+    for at in times:
+        for region in EAST, EUROPE:
+            plan = groups.run(cluster, region, "backup", "undo", "--at", at, "--dry-run")
+            assert NAME in plan.stdout and plan.stderr == "", (region, at)
+
+
 def test_a_primary_that_nobody_has_replaced_was_not_behind(cluster):
     moment(cluster)
     with absence(cluster, WEST, "off"):
