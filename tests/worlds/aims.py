@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from facts import CANARY, REFUSED, VALUE_MARK, Abandoned, Access, Secret, policy, token
+from facts import ALLOWED, CANARY, REFUSED, VALUE_MARK, Abandoned, Access, Secret, policy, token
 from health import Fault
 
 
@@ -52,6 +52,13 @@ def write(world, secret, via=None):
 
 def new_secret(world, name, **members):
     return Secret(world, f"app/aimed-{name}").create(**members)
+
+
+def isolate_both_ways(world, region):
+    nodes = set(world.deployment.nodes_of(region))
+    others = set(world.deployment.machines) - nodes
+    cuts = {pair for node in nodes for other in others for pair in ((node, other), (other, node))}
+    world.nemesis.begin(Fault("isolate", f"isolate {region} both ways", nodes=nodes, cuts=cuts))
 
 
 def strand_writes(world, primary, *secrets):
@@ -233,9 +240,25 @@ def restore_a_member_alone(world, primary, second, third):
     restored = world.deployment.members[0]
     rest(world, 3, 4)
     world.nemesis.restore(restored, world.before_secrets - 0.002)
-    nodes = set(world.deployment.nodes_of(restored))
-    others = set(world.deployment.machines) - nodes
-    cuts = {pair for node in nodes for other in others for pair in ((node, other), (other, node))}
-    world.nemesis.begin(Fault("isolate", f"isolate {restored} both ways", nodes=nodes, cuts=cuts))
+    isolate_both_ways(world, restored)
     world.nemesis.end_all(lambda fault: fault.kind == "restore")
     rest(world, 15, 16)
+
+
+@aim("", seed=3003155, is_installed=False, faults=["restore"])
+def back_up_an_unacknowledged_user(world, primary, second, third):
+    """The home creates a user just after it is cut off, and its successor creates another one of that name. An undo then reads both backups."""
+    import mistakes  # these modules need tests/process, which only a running world has in its path
+    from workloads import create_user
+    home, name = world.deployment.describe_group(primary, "@identities")["primary"], "aimed-namesake"
+    isolate_both_ways(world, home)
+    world.trace(f"{name}: iam:CreateUser at {world.client.but(via=home).call('iam:CreateUser', UserName=name)}")
+    user = create_user(world, name)
+    time.sleep(1)
+    words = ["backup", "undo", f"user/{name}", "--at", mistakes.now(), "--json"]
+    time.sleep(0.1)
+    user.change(REFUSED, "iam:DeleteUserPolicy", done_if=["NoSuchEntity"], UserName=name, PolicyName="read")
+    world.nemesis.release(home)
+    rest(world, 5, 6)
+    mistakes.has_everything(world, home, words, {name})
+    mistakes.undo(world, words, [(user, [ALLOWED])], {name})

@@ -10,6 +10,10 @@ from workloads import create_key, create_user, new_name, rest
 TRIES = 30
 
 
+def now():
+    return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
+
+
 def once(fact, state, action, **members):
     """A try without an answer may still be on its way, and would repeat the mistake after the undo."""
     fact.change(state, action, **members) if state else fact.call(action, **members)
@@ -65,7 +69,7 @@ def make_and_undo(world):
     repeated = {fact.name for fact, n_tries in ((leaked, leaked.n_tries_to_create), (secret, secret.n_tries)) if n_tries > 1}
     dead, alive = (fact.credentials["access_key"] for fact in (leaked, user))
     time.sleep(1)
-    at = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
+    at = now()
     time.sleep(0.1)
 
     leaked.spreads_late = True
