@@ -74,9 +74,11 @@ class Site:
         else:
             with machine.path("etc/hosts").open("a") as hosts:
                 hosts.write(f"{self.balancer.address} secrets.example.com db1\n{gateway} logs1\n")
-        for unit in ("redoubt", "haproxy"):
+        # HAProxy's watchdog reads a clock in a signal handler. libfaketime allocates memory there, so a signal that arrives inside malloc()
+        # deadlocks HAProxy. The limit makes the creation of the watchdog's timer fail, and HAProxy then runs without it.
+        for unit, limit in (("redoubt", ""), ("haproxy", "LimitSIGPENDING=0\n")):
             machine.path(f"etc/systemd/system/{unit}.service.d").mkdir()
-            machine.path(f"etc/systemd/system/{unit}.service.d/clock.conf").write_text(f"[Service]\nEnvironment={self.variables()}\n")
+            machine.path(f"etc/systemd/system/{unit}.service.d/clock.conf").write_text(f"[Service]\nEnvironment={self.variables()}\n{limit}")
         if name == "lb1":
             machine.path(f"home/{USER}/database.sh").write_text(DATABASE)
             machine.run(f"sudo apt-get install {' '.join(PACKAGES)}; sudo sh -e database.sh")
@@ -199,6 +201,7 @@ def set_up(site):
     eventually(lambda: site.machines["east1"].attempt(listing).returncode == 0, 60, 0.5, "the balancer's first checks")
     typed += site.follow("Connect an application") + site.follow("Run a drill")
     assert typed == 15
+    assert "disabling lockup detection" in site.balancer.run("sudo journalctl -u haproxy")
     terminal = site.reader.terminals["east1"]
     site.key = {name: terminal.run(f"echo ${name}") for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
     for words in ("create-secret --name load --secret-string 0",
