@@ -110,7 +110,7 @@ static void sign_here(struct attempt *attempt, const struct tls_name *name) {
 }
 
 static void obtain(struct renewal *renewal, const struct tls_renewal *order,
-                   const struct tls_facts *facts) {
+                   const struct tls_facts *facts, struct buf *file) {
     AUTO(json_text_release)
     json_t *request =
         MEMBERS("certificate", (const char *)order->certificate.data, "request",
@@ -140,7 +140,7 @@ static void obtain(struct renewal *renewal, const struct tls_renewal *order,
     }
     if (attempt.response != NULL) {
         renewal->outcome.code = renewed_files_store(
-            renewal->config, renewal->kind, member_text(attempt.response, "certificate"),
+            renewal->config, renewal->kind, file, member_text(attempt.response, "certificate"),
             (const char *)order->key.data, &renewal->outcome);
     }
     json_decref(attempt.response);
@@ -187,15 +187,28 @@ static void fetch_key(void *arg) {
     atomic_store(&renewal->is_done, true);
 }
 
-static void run(void *arg) {
-    struct renewal *renewal = arg;
+static void renew(struct renewal *renewal, struct buf *file) {
     const struct tls_files files = config_files_in_use(renewal->config, renewal->kind);
     AUTO(tls_renewal_fini) struct tls_renewal order;
     struct tls_facts facts;
 
-    if (tls_renewal_begin(&files, &order, &renewal->outcome) == OK &&
-        tls_facts_read(&files, &facts, &renewal->outcome) == OK) {
-        obtain(renewal, &order, &facts);
+    if (tls_renewal_begin(&files, &order, &renewal->outcome) != OK ||
+        tls_facts_read(&files, &facts, &renewal->outcome) != OK) {
+        return;
+    }
+    if (facts.is_own) {
+        obtain(renewal, &order, &facts, file);
+    } else {
+        (void)err_set(&renewal->outcome, ERR_INVALID_REQUEST, "the certificate has been replaced");
+    }
+}
+
+static void run(void *arg) {
+    struct renewal *renewal = arg;
+    AUTO(buf_fini) struct buf file;
+
+    if (renewed_files_prepare(renewal->config, renewal->kind, &file, &renewal->outcome) == OK) {
+        renew(renewal, &file);
     }
     atomic_store(&renewal->is_done, true);
 }

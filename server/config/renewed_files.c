@@ -109,22 +109,38 @@ static enum errc check_usable(const struct config *config, const char *path, str
     return code == OK ? tls_verify(config->peer_ca, path, err) : code;
 }
 
+enum errc renewed_files_prepare(const struct config *config, enum certificate_kind kind,
+                                struct buf *ret, struct err *err) {
+    const char *in_use = config_files_in_use(config, kind).cert_path;
+    AUTO(secret_fini) struct secret content = {NULL, 0};
+
+    buf_init(ret, FILE_MAX);
+    if (strcmp(in_use, config->configured[kind].cert) == 0) {
+        return renewed_files_begin(in_use, ret, err);
+    }
+    const enum errc code = key_file_read_bytes(in_use, KEY_FILE_PRIVATE, FILE_MAX, &content, err);
+    const uint8_t *end = code == OK ? memchr(content.data, '\n', content.len) : NULL;
+
+    if (end != NULL) {
+        buf_append(ret, content.data, (size_t)(end + 1 - content.data));
+    }
+    return code;
+}
+
 enum errc renewed_files_store(const struct config *config, enum certificate_kind kind,
-                              const char *certificate, const char *key, struct err *err) {
+                              struct buf *text, const char *certificate, const char *key,
+                              struct err *err) {
     char path[CONFIG_TEXT], draft[CONFIG_TEXT];
-    AUTO(buf_fini) struct buf text;
 
-    buf_init(&text, FILE_MAX);
-    enum errc code = renewed_files_begin(config->configured[kind].cert, &text, err);
-
-    buf_append_str(&text, certificate);
-    buf_append_str(&text, key);
-    if (text.failed || !find_path(config, kind, "", path) ||
+    buf_append_str(text, certificate);
+    buf_append_str(text, key);
+    if (text->failed || !find_path(config, kind, "", path) ||
         !find_path(config, kind, ".draft", draft)) {
         return err_set(err, ERR_IO, "the certificate, or the path of the data folder, is too long");
     }
-    code = code == OK ? key_file_replace(draft, KEY_FILE_PRIVATE, text.data, text.len, err) : code;
+    enum errc code = key_file_replace(draft, KEY_FILE_PRIVATE, text->data, text->len, err);
+
     code = code == OK ? check_usable(config, draft, err) : code;
     (void)unlink(draft);
-    return code == OK ? key_file_replace(path, KEY_FILE_PRIVATE, text.data, text.len, err) : code;
+    return code == OK ? key_file_replace(path, KEY_FILE_PRIVATE, text->data, text->len, err) : code;
 }

@@ -27,8 +27,16 @@ MUSTCHECK enum errc renewed_files_begin(const char *configured, struct buf *out,
 /* Returns the files in use, with their authorities. Borrows the configuration. */
 struct tls_files config_files_in_use(const struct config *config, enum certificate_kind kind);
 
-/* Stores a renewed certificate and its key, both in PEM, after checking that they can be used. */
+/* Begins the file for a renewal of the certificate in use. Call it before reading that certificate,
+ * so that the renewal never takes the place of one that an operator installs meanwhile. The caller
+ * must finalize `ret`, also after a failure. */
+MUSTCHECK enum errc renewed_files_prepare(const struct config *config, enum certificate_kind kind,
+                                          struct buf *ret, struct err *err);
+
+/* Appends a renewed certificate and its key, both in PEM, to the prepared `text`. Stores that after
+ * checking that they can be used. */
 MUSTCHECK enum errc renewed_files_store(const struct config *config, enum certificate_kind kind,
-                                        const char *certificate, const char *key, struct err *err);
+                                        struct buf *text, const char *certificate, const char *key,
+                                        struct err *err);
 
 #endif

@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -25,6 +26,7 @@ from groups import EAST, EUROPE, WEST
 from machine import lacks
 from manual import sections
 from public_endpoint import Company, Deployment
+from settings import edit
 
 OLD, NEW = "127.0.0.2", "127.0.0.3"
 API_EXPIRY = 'redoubt_certificate_expiry_timestamp_seconds{certificate="api"}'
@@ -161,6 +163,37 @@ def test_files_that_another_tool_replaces(site):
     ends = site.metric(EAST, API_EXPIRY)
     replace(site.company.issue(OLD, days=(-1, 90)))
     eventually(lambda: site.metric(EAST, API_EXPIRY) > ends, 30, 0.5, "the renewal")
+
+
+def test_a_late_renewal_does_not_displace_a_newer_certificate():
+    """The only signer is frozen, so the node's own renewal is still under way when the files are replaced."""
+    def is_renewing():
+        with contextlib.suppress(OSError):  # a thread may end meanwhile
+            return any("renewal" in path.read_text() for path in pathlib.Path(f"/proc/{site.processes[site.node(WEST)].pid}/task").glob("*/comm"))
+
+    def presented():
+        return ssl.get_server_certificate(("127.0.0.1", site.port_of(WEST)), timeout=30)
+
+    def reload():
+        done = site.log_path(WEST).read_text().count("server.certificate ")
+        site.processes[site.node(WEST)].send_signal(signal.SIGHUP)
+        eventually(lambda: site.log_path(WEST).read_text().count("server.certificate ") > done)
+    with Deployment([EAST, WEST]) as site:
+        edit(site.config(WEST), node={"log_level": "info"}, peer={"ca_key": None})
+        site.start().publish(site.old).admin("authority", "add", site.company.path)
+        eventually(lambda: groups.run(site, WEST, "certificate", "install", "--dry-run", *site.company.issue(OLD)).returncode == 0)
+        renewed, pair = site.node_data(WEST) / "renewed-api.pem", site.company.issue(OLD)
+        site.pause(EAST)
+        renewed.unlink()
+        eventually(is_renewing, 30, 0.05)
+        for source, path in zip(pair, site.files(WEST)):
+            shutil.copyfile(source, path)
+        reload()
+        assert site.files(WEST)[0].read_text().startswith(presented())
+        site.resume(EAST)
+        eventually(lambda: renewed.exists() and not is_renewing(), what="the end of the renewal")
+        reload()
+        assert site.files(WEST)[0].read_text().startswith(presented())
 
 
 def test_certbot_installs_and_renews_a_certificate():
