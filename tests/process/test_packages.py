@@ -80,13 +80,14 @@ class Reader(contextlib.AbstractContextManager):
 
     def __init__(self, machines):
         self.terminals = {name: machine.terminal() for name, machine in machines.items()}
-        self.invitations = {}
+        self.machines, self.invitations = machines, {}
 
     def enter(self, command, name=None):
         name = name or re.search(r"# on (\w+)$", command)[1]
         output, status = self.terminals[name].enter(re.sub(INVITATION, self.invitations.get(name, ""), command))
         self.invitations.update(re.findall(r"(?:# On|this line on) (\w+)[,.].*\necho '?([^ ']+)'? \|", output))
-        assert status == "0" or any(look in command for look in LOOKS), f"{name}$ {command}\n{output}"
+        assert status == "0" or any(look in command for look in LOOKS), \
+            f"{name}$ {command}\n{output}\n{self.machines[name].attempt('sudo journalctl -u redoubt -n 30').stdout}"
         return output, status
 
     def follow(self, text, name=None):
