@@ -27,14 +27,15 @@ MUSTCHECK enum errc renewed_files_begin(const char *configured, struct buf *out,
 /* Returns the files in use, with their authorities. Borrows the configuration. */
 struct tls_files config_files_in_use(const struct config *config, enum certificate_kind kind);
 
-/* Begins the file for a renewal of the certificate in use. Call it before reading that certificate,
- * so that the renewal never takes the place of one that an operator installs meanwhile. The caller
- * must finalize `ret`, also after a failure. */
+/* Writes the first line of a renewal's file into `ret`. That line has the fingerprint of the
+ * configured certificate, so the file is ignored if an operator installs another certificate during
+ * the renewal. Call this function before reading the certificate in use. The caller must finalize
+ * `ret`, also after a failure. */
 MUSTCHECK enum errc renewed_files_prepare(const struct config *config, enum certificate_kind kind,
                                           struct buf *ret, struct err *err);
 
-/* Appends a renewed certificate and its key, both in PEM, to the prepared `text`. Stores that after
- * checking that they can be used. */
+/* Appends a renewed certificate and its key, both in PEM, to the first line in `text`. Checks that
+ * the pair can be used, and then writes the file. */
 MUSTCHECK enum errc renewed_files_store(const struct config *config, enum certificate_kind kind,
                                         struct buf *text, const char *certificate, const char *key,
                                         struct err *err);
