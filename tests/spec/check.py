@@ -225,6 +225,8 @@ MEMORY_MB = 1900
 DEPTH = 100000
 # These flags make the verifier about twice as fast. They turn off state compression, and replace SPIN's slow bounds checks with the compiler's.
 FAST = ["-O1", "-DNOCOMP", "-DNOBOUNDCHECK", "-fsanitize=bounds", "-fsanitize-undefined-trap-on-error"]
+# The 28 million states of this configuration need 9 GB, so its verifier stores only a hash of each (hash compaction, Wolper and Leroy, 1993).
+FLAGS = {"groups_vouches_rollback": [*FAST, "-UNOCOMP", "-DHC4"]}
 
 
 def model_of(what):
@@ -274,7 +276,7 @@ def tell(model, options, compiler):
 def check_configuration(what, compiler):
     options = CONFIGURATIONS[what]
     with tempfile.TemporaryDirectory() as name:
-        said = search(pathlib.Path(name), model_of(what), compiler, options, *FAST)
+        said = search(pathlib.Path(name), model_of(what), compiler, options, *FLAGS.get(what, FAST))
     print(said)
     if errors(said) == 0 and is_complete(said):
         return 0
