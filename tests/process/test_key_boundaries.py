@@ -220,6 +220,15 @@ def create_group_key(site, alias, refuses=()):
     return {region: arn.replace(primary, region) for region in REGIONS}
 
 
+def test_a_group_key_is_judged_for_the_signing_region_whose_copy_has_another_key(site):
+    shared, own = create_group_key(site, f"alias/shared-{next(NUMBERS)}"), site.key(WEST)
+    site.secret("app/two-keys", KmsKeyId=shared[EAST], AddReplicaRegions=[{"Region": WEST, "KmsKeyId": own}])
+    user = site.user(SECRETS, allow("kms:Decrypt", [shared[EAST], shared[EUROPE], own]))
+    assert set(PAIRS) - user.reads("app/two-keys") == {(WEST, EAST), (WEST, EUROPE)}
+    site.grant(user, SECRETS, allow("kms:Decrypt", [*shared.values(), own]))
+    assert user.reads("app/two-keys") == set(PAIRS)
+
+
 class Round:
     """A random user, and a secret under keys that refuse this user in some or all regions.
 
@@ -248,7 +257,7 @@ class Round:
         if shared and {"deny", "key policy"} & set(self.ways.values()):
             self.opens = set()
         more = {"AddReplicaRegions": [{"Region": region, "KmsKeyId": alias} for region in replicas]} if replicas else {}
-        self.version = site.secret(self.name, KmsKeyId=alias, **more)
+        self.alias, self.version = alias, site.secret(self.name, KmsKeyId=alias, **more)
         site.grant(self.user, *self.statements)
         self.history = []
 
@@ -271,6 +280,12 @@ class Round:
         self.site.cluster.wait_idle()
         return operation, outcome
 
+    def is_refused_by_group_key(self, signed, via):
+        """The answering member decides about a key of the group by that key's ARN in the signing region."""
+        if not self.has_group_key or self.ways[signed] == "allow":
+            return False
+        return self.site.root.call("DescribeSecret", via, SecretId=self.name).json.get("KmsKeyId") == self.alias
+
     def check(self):
         """Returns the pairs with which the user obtains the first value."""
         obtained = self.user.reads(self.name, VersionId=self.version)
@@ -284,7 +299,10 @@ class Round:
         # The member that receives a request answers it. That must give no more than a request for one of the two regions would.
         for signed, via in PAIRS:
             involved = {signed, via} if self.is_grouped else {signed}
-            assert involved & allowed if (signed, via) in reads else not involved <= allowed, (signed, via, self)
+            if self.is_refused_by_group_key(signed, via):
+                assert (signed, via) not in reads, (signed, via, self)
+            else:
+                assert involved & allowed if (signed, via) in reads else not involved <= allowed, (signed, via, self)
         return obtained
 
 
