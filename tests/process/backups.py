@@ -1,4 +1,5 @@
 """What the tests of backups share: settings, the commands, and the end of a region."""
+import datetime
 import json
 import re
 import shutil
@@ -7,6 +8,11 @@ import subprocess
 from cluster import eventually
 
 ROOT_KEY = "root.key"
+
+
+def now():
+    """Returns the present time as a value for --at."""
+    return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
 
 
 def configure(cluster, region, **settings):
@@ -52,6 +58,6 @@ def wait_safe(cluster, region):
     leader = cluster.wait_leader(region)
 
     def safe():
-        now = json.loads(backup(cluster, leader, "status", "--json"))
-        return now.get("log_lag_ms") == 0 and now
+        status = json.loads(backup(cluster, leader, "status", "--json"))
+        return status.get("log_lag_ms") == 0 and status
     return eventually(safe, what="everything in the target")

@@ -12,6 +12,7 @@ import pytest
 import backups
 import groups
 from administrator import records
+from backups import now
 from certificates import Certificate
 from cluster import ACCOUNT, REGIONS, Cluster, eventually
 from cure_tests import set_links
@@ -19,7 +20,7 @@ from groups import EAST, EUROPE, WEST
 from key_boundaries import ROOT, allow, deny, policy
 from seed import IS_LONG, SEED
 from test_group_keys import days_later
-from undoing import READ, await_reads, delete_user, moment, new_key, new_user, now, protected, reads, undo
+from undoing import READ, await_reads, delete_user, moment, new_key, new_user, protected, reads, undo
 
 pytestmark = [pytest.mark.simulated, pytest.mark.only_simulated, pytest.mark.usefixtures("fresh_hosts")]
 NAME, UNKNOWN, DENIED = "app/db", "UnrecognizedClientException", "AccessDeniedException"

@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from backups import now
 from cluster import eventually
 from enrolment import Host
 from key_boundaries import allow, deny, policy
@@ -14,7 +15,7 @@ from manual import Machines, sections
 from test_replacement import attempt, deploy, wait_safe
 from test_setup import client, some_machines  # noqa: F401
 from timing import within
-from undoing import READ, delete_user, new_key, new_user, now, read
+from undoing import READ, delete_user, new_key, new_user, read
 
 
 def in_parallel(call, items):

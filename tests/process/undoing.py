@@ -1,6 +1,5 @@
 """The tests of `redoubt backup undo` share deployments with backups, the command, and a careless administrator."""
 import contextlib
-import datetime
 import json
 import time
 
@@ -27,10 +26,6 @@ def protected(regions=REGIONS, has_witness=False, before=lambda cluster: None):
         yield cluster.wait_idle()
 
 
-def now():
-    return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
-
-
 def moment(cluster):
     """Returns a time at which every running site has all changes so far."""
     cluster.wait_idle()
@@ -38,7 +33,7 @@ def moment(cluster):
         if cluster.node(region) in cluster.processes:
             backups.wait_safe(cluster, region)
     time.sleep(0.05)
-    taken = now()
+    taken = backups.now()
     time.sleep(0.05)
     return taken
 

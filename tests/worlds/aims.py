@@ -54,13 +54,6 @@ def new_secret(world, name, **members):
     return Secret(world, f"app/aimed-{name}").create(**members)
 
 
-def isolate_both_ways(world, region):
-    nodes = set(world.deployment.nodes_of(region))
-    others = set(world.deployment.machines) - nodes
-    cuts = {pair for node in nodes for other in others for pair in ((node, other), (other, node))}
-    world.nemesis.begin(Fault("isolate", f"isolate {region} both ways", nodes=nodes, cuts=cuts))
-
-
 def strand_writes(world, primary, *secrets):
     """Cuts the primary off, and sends it writes that it can never acknowledge. They repeat the present values, so only a later write suffers if
     one of them wins."""
@@ -240,7 +233,7 @@ def restore_a_member_alone(world, primary, second, third):
     restored = world.deployment.members[0]
     rest(world, 3, 4)
     world.nemesis.restore(restored, world.before_secrets - 0.002)
-    isolate_both_ways(world, restored)
+    world.nemesis.isolate(restored, "both ways")
     world.nemesis.end_all(lambda fault: fault.kind == "restore")
     rest(world, 15, 16)
 
@@ -249,13 +242,14 @@ def restore_a_member_alone(world, primary, second, third):
 def back_up_an_unacknowledged_user(world, primary, second, third):
     """The home creates a user just after it is cut off, and its successor creates another one of that name. An undo then reads both backups."""
     import mistakes  # these modules need tests/process, which only a running world has in its path
+    from backups import now
     from workloads import create_user
     home, name = world.deployment.describe_group(primary, "@identities")["primary"], "aimed-namesake"
-    isolate_both_ways(world, home)
+    world.nemesis.isolate(home, "both ways")
     world.trace(f"{name}: iam:CreateUser at {world.client.but(via=home).call('iam:CreateUser', UserName=name)}")
     user = create_user(world, name)
     time.sleep(1)
-    words = ["backup", "undo", f"user/{name}", "--at", mistakes.now(), "--json"]
+    words = ["backup", "undo", f"user/{name}", "--at", now(), "--json"]
     time.sleep(0.1)
     user.change(REFUSED, "iam:DeleteUserPolicy", done_if=["NoSuchEntity"], UserName=name, PolicyName="read")
     world.nemesis.release(home)

@@ -1,17 +1,13 @@
 """An administrator who destroys things by mistake, and takes that back with `redoubt backup undo` while the faults strike."""
-import datetime
 import json
 import re
 import time
 
+from backups import now
 from facts import ALLOWED, REFUSED, Abandoned, Access, Secret
 from workloads import create_key, create_user, new_name, rest
 
 TRIES = 30
-
-
-def now():
-    return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
 
 
 def once(fact, state, action, **members):

@@ -115,15 +115,17 @@ class Nemesis(Health):
 
     # ---- links ----
 
-    def directions(self, first, others):
+    def directions(self, first, others, how=None):
         forth = set(itertools.product(self.deployment.nodes_of(first), others))
         back = {pair[::-1] for pair in forth}
-        return self.rng.choices((("both ways", forth | back), ("outwards", forth), ("inwards", back)), (4, 1, 1))[0]
+        cuts = {"both ways": forth | back, "outwards": forth, "inwards": back}
+        how = how or self.rng.choices(list(cuts), (4, 1, 1))[0]
+        return how, cuts[how]
 
-    def isolate(self, name=None):
+    def isolate(self, name=None, how=None):
         name = name or self.rng.choice(self.deployment.voters + self.single_nodes())
         nodes = set(self.deployment.nodes_of(name))
-        how, cuts = self.directions(name, set(self.deployment.machines) - nodes)
+        how, cuts = self.directions(name, set(self.deployment.machines) - nodes, how)
         self.begin(Fault("isolate", f"isolate {name} {how}", nodes=nodes, cuts=cuts))
 
     def cut(self, *regions):
