@@ -87,7 +87,7 @@ needs("softhsm2;iproute2;golang-go;ca-certificates;jq" signing_helper)
 needs(valgrind budget)
 needs("mount;procps" run)
 needs(libinih-dev group_copies groups upgrade) # to build release 0.1.0
-needs("zsh;fish;mandoc;man-db" help)
+needs("zsh;fish;mandoc;man-db;shellcheck" help)
 needs("curl;jq" backup_page helm helm_former helm_regions helm_upgrades manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
 needs(mount cures_nodes audit authorities proxies backup_targets databases full_disk monitoring runbooks_machines)
 needs("mount;e2fsprogs" backup_target_faults sick_nodes)
