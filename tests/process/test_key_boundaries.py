@@ -40,8 +40,8 @@ def keys_with_alias(site, **more):
     return alias, {region: site.key(region, alias, **more) for region in site.kms}
 
 
-def statuses(site, name):
-    return {row["Region"]: row for row in site.root.call("DescribeSecret", SecretId=name).json["ReplicationStatus"]}
+def statuses(site, name, region=EAST):
+    return {row["Region"]: row for row in site.root.call("DescribeSecret", region, SecretId=name).json["ReplicationStatus"]}
 
 
 def test_replication_needs_the_keys_of_both_regions(site):
@@ -277,8 +277,20 @@ class Round:
         outcome = self.user.outcome(operation, signed, via, SecretId=self.name, **members)
         self.history.append((operation, signed, via, members, outcome))
         assert outcome != "InternalServiceError", self
+        if (operation, outcome) == ("ReplicateSecretToRegions", "ok") and not self.is_grouped:
+            self.remove_if_name_is_taken(signed, region)
         self.site.cluster.wait_idle()
         return operation, outcome
+
+    def remove_if_name_is_taken(self, primary, region):
+        """After a promotion, two secrets have the name. A replica of one stays Failed where the other is, and would count as pending work."""
+        def find_outcome():
+            row = statuses(self.site, self.name, primary)[region]
+            return row["Status"] != "InProgress" and row
+        row = eventually(find_outcome, what="the outcome of the replication")
+        if row["Status"] == "Failed" and f"Secret name {self.name}" in row["StatusMessage"]:
+            assert ("StopReplicationToReplica", "ok") in [(call[0], call[-1]) for call in self.history], self
+            assert self.site.root.outcome("RemoveRegionsFromReplication", primary, SecretId=self.name, RemoveReplicaRegions=[region]) == "ok"
 
     def is_refused_by_group_key(self, signed, via):
         """The answering member decides about a key of the group by that key's ARN in the signing region."""
