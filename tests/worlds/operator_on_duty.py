@@ -124,9 +124,11 @@ class Operator(cures.Person):
         return [",".join(self.listed)] if blank == "NAMES" and self.listed else self.listed
 
     def type(self, step, words):
-        """Types a command once in each region of the step, on a machine that runs. The first machine of a region has ca.key."""
+        """Types a command once in each region of the step, on a machine that runs. The first machine of a region has ca.key.
+        During an outage the operator repairs no network, and therefore avoids a machine that is isolated from its region."""
         deployment, nemesis, machines = self.deployment, self.world.nemesis, {}
-        for node in self.machines_at(step):
+        avoided = {node for fault in nemesis.active if fault.kind == "isolate" and self.is_in_outage for node in fault.nodes}
+        for node in sorted(self.machines_at(step), key=avoided.__contains__):
             if node in deployment.processes and node not in deployment.paused:
                 machines.setdefault(deployment.region_of(node), node)
         for node in machines.values():

@@ -48,6 +48,10 @@ def test_an_undo_warns_of_a_user_that_was_never_acknowledged():
     assert any("so try another member's backups first" in line for line in trace) and any("UNDONE at us-west-2" in line for line in trace)
 
 
+def test_a_failover_works_in_a_region_with_an_isolated_node():
+    assert "group_no_primary" in world(2004994).cured
+
+
 def test_status_names_the_wrong_clock_of_a_whole_site():
     result = world(2002058)
     assert "clock_off" in result.cured and not result.known_faults()
