@@ -27,15 +27,14 @@ BUDGETS = {  # what bench/load does, to which secrets: thousands of instructions
     ("once", "old"): (129, 327),
     ("change", "new"): (316, 393),
 }
-# These functions belong to no request, and run too seldom for a second of idling to measure them. None of them may call another.
-PERIODIC = ("view_each_name", "scrub", "node_health_tick", "reload_follow", "metric_total")
 
 
 class Counted(Cluster):
     def command(self, node):
         """This relies on BIND_NOW of cluster.py. Without that setting, the server would execute itself again outside valgrind."""
         return ["valgrind", "--tool=callgrind", "--quiet", "--fair-sched=yes", "--instr-atstart=no", "--compress-strings=no", "--compress-pos=no",
-                *(f"--toggle-collect={name}" for name in PERIODIC), "--collect-atstart=yes",
+                # The periodic scans of all secrets and of the store, and the probes of an idle node, belong to no request.
+                *(f"--toggle-collect={name}" for name in ("view_each_name", "scrub", "node_health_tick")), "--collect-atstart=yes",
                 f"--callgrind-out-file={self.folder}/profile", f"--vgdb-prefix={self.folder}/vgdb", *super().command(node)]
 
     def load(self, what, folder, connections=1, check=True):
