@@ -29,7 +29,7 @@ def test_an_idle_protected_account_uploads_nothing_and_loses_nothing():
         time.sleep(5)  # the identities get their own group
         segments, indexes = settle(), applied()
         # An idle region commits its heartbeats only every 20 seconds (cluster/REGION.md).
-        eventually(lambda: all(now >= then + 2 for now, then in zip(applied(), indexes)), 90, 0.5, "two entries of heartbeats in every region")
+        eventually(lambda: all(now >= then + 5 for now, then in zip(applied(), indexes)), 180, 0.5, "five entries of heartbeats in every region")
         assert segments and settle() == segments
 
         # The log has to lead from one backup to the next, although only heartbeats lie between them.
