@@ -27,15 +27,17 @@ MUSTCHECK enum errc renewed_files_begin(const char *configured, struct buf *out,
 /* Returns the files in use, with their authorities. Borrows the configuration. */
 struct tls_files config_files_in_use(const struct config *config, enum certificate_kind kind);
 
-/* Writes the first line of a renewal's file into `ret`. That line has the fingerprint of the
- * configured certificate, so the file is ignored if an operator installs another certificate during
- * the renewal. Call this function before reading the certificate in use. The caller must finalize
- * `ret`, also after a failure. */
+/* Starts the content of a renewed file in `ret`. The content begins with a line that identifies the
+ * configured certificate from which the certificate in use descends. If an operator installs
+ * another certificate, that line no longer matches, and the node ignores the renewed file.
+ *
+ * Call this function before reading the certificate in use. The caller must finalize `ret`, also
+ * after a failure. */
 MUSTCHECK enum errc renewed_files_prepare(const struct config *config, enum certificate_kind kind,
                                           struct buf *ret, struct err *err);
 
-/* Appends a renewed certificate and its key, both in PEM, to the first line in `text`. Checks that
- * the pair can be used, and then writes the file. */
+/* Writes the renewed file into the data folder, unless the certificate or its key is unusable.
+ * `text` is the buffer from renewed_files_prepare, to which this function appends both in PEM. */
 MUSTCHECK enum errc renewed_files_store(const struct config *config, enum certificate_kind kind,
                                         struct buf *text, const char *certificate, const char *key,
                                         struct err *err);
