@@ -6,10 +6,13 @@
  *
  * An entry is one bit, which says whether the entry exists. A change creates or deletes one or two entries.
  * A sender may choose any of its marks, or none. That covers dropped marks and an outdated report.
+ * With RECORDS, each entry is an access key, whose deletion leaves a record. The model leaves out the
+ * exchange of records outside the pages, because a region may be lost before anybody has asked it.
  *
  * The model claims:
  *   ATOMIC   A member's directory is always a state that some primary had.
  *   EXACT    After a commit, the receiver has the directory that the sender had when it wrote the last page.
+ *   RECORDED A member has the record of every deletion that has led to its directory.
  *
  * Each inline has the name of the function that it models, unless its name begins with spec_.
  */
@@ -33,6 +36,9 @@
 #endif
 #ifndef MEMBERS
 #define MEMBERS 3
+#endif
+#ifndef RECORDS
+#define RECORDS 0
 #endif
 #define STAMPS (CHANGES + CANDIDACIES + 1)
 
@@ -65,6 +71,8 @@ typedef Member {
     byte ballot;
     byte is_suspect;
     byte directory;
+    byte deleted; /* only for the claims: a bit for each entry that was deleted on the way to `directory` */
+    byte records; /* a bit for each entry whose deletion has a record */
     byte revision;
     byte row[ENTRIES]; /* the local revision of the entry's latest change */
     byte mark[STAMPS]; /* one more than the local revision, or 0 */
@@ -83,7 +91,9 @@ typedef Page {
     byte base;       /* the stamp of the sender's mark, on the first page of a delta */
     byte from_entry; /* the position at which a later page begins */
     byte from_row;
+    byte records;
     byte directory; /* only for the claims */
+    byte deleted;   /* only for the claims */
     Transfer part
 };
 
@@ -157,6 +167,10 @@ inline spec_stamp(r) {
 
 inline spec_change(r, entries) {
     changes++;
+#if RECORDS
+    R(r).deleted = R(r).deleted | R(r).directory & entries;
+    R(r).records = R(r).records | R(r).directory & entries;
+#endif
     R(r).directory = R(r).directory ^ entries;
     states_of_primaries = states_of_primaries | BIT(R(r).directory);
     spec_write_rows(r, entries);
@@ -224,6 +238,17 @@ inline group_take_over(r) {
 #define BEGIN_COPY STAMPS
 #define CONTINUE (STAMPS + 1)
 
+/* The first page of a copy has all records, and every other page has those of its names. */
+inline deactivation_page_add(a) {
+#if defined(PLANT_COPY_WITHOUT_RECORDS)
+    m.records = R(a).records & m.part.names
+#elif defined(PLANT_CHANGES_WITHOUT_RECORDS)
+    m.records = (choice == BEGIN_COPY -> R(a).records : 0)
+#else
+    m.records = (choice == BEGIN_COPY -> R(a).records : R(a).records & m.part.names)
+#endif
+}
+
 inline spec_write_page(a, b) {
     m.to = b; m.promised = R(a).promised; m.epoch = R(a).epoch;
     m.stamp = R(a).stamp; m.ballot = R(a).ballot; m.is_suspect = R(a).is_suspect; m.directory = R(a).directory;
@@ -251,7 +276,9 @@ inline spec_write_page(a, b) {
         :: else
         fi
     }
-    m.part.values = R(a).directory & m.part.names
+    m.part.values = R(a).directory & m.part.names;
+    m.deleted = R(a).deleted;
+    deactivation_page_add(a)
 }
 
 /* Adds the earlier pages to `m.part`, which then holds the whole transfer. */
@@ -294,6 +321,8 @@ inline identities_commit(r) {
         spec_write_rows(r, recorded)
     fi;
     assert(R(r).directory == m.directory); /* EXACT */
+    R(r).deleted = m.deleted;
+    assert((R(r).deleted & ~R(r).records) == 0); /* RECORDED */
     R(r).ballot = m.ballot;
     R(r).is_suspect = m.is_suspect;
 
@@ -338,7 +367,9 @@ inline identities_commit(r) {
     (IS_STAGED_BY(r, m.part.sender) && IS_SAME_LIFE(r) && R(r).staged.is_copy == m.part.is_copy && \
      R(r).staged.next_entry == m.from_entry && IS_SAME_ROW(r))
 
+/* The records are merged first, also if the page is then refused. */
 inline spec_receive_page(r) {
+    R(r).records = R(r).records | m.records;
     j = m.part.is_copy;
     EACH_STAMP { j = j || R(r).mark[i] && i >= m.base }
 #ifdef PLANT_BASE_NOT_CHECKED
@@ -371,7 +402,8 @@ inline spec_copy_page(target, source) {
     target.to = source.to; target.promised = source.promised; target.epoch = source.epoch; target.stamp = source.stamp;
     target.ballot = source.ballot; target.is_suspect = source.is_suspect; target.is_first = source.is_first;
     target.is_last = source.is_last; target.base = source.base; target.from_entry = source.from_entry;
-    target.from_row = source.from_row; target.directory = source.directory;
+    target.from_row = source.from_row; target.directory = source.directory; target.deleted = source.deleted;
+    target.records = source.records;
     spec_copy_transfer(target.part, source.part)
 }
 
@@ -379,6 +411,7 @@ inline spec_copy_member(target, source) {
     R(target).promised = R(source).promised; R(target).epoch = R(source).epoch; R(target).stamp = R(source).stamp;
     R(target).ballot = R(source).ballot; R(target).is_suspect = R(source).is_suspect;
     R(target).directory = R(source).directory; R(target).revision = R(source).revision;
+    R(target).deleted = R(source).deleted; R(target).records = R(source).records;
     EACH_ENTRY { R(target).row[n] = R(source).row[n] }
     EACH_STAMP { R(target).mark[i] = R(source).mark[i] }
     spec_copy_transfer(R(target).staged, R(source).staged)
@@ -415,7 +448,7 @@ inline spec_tell() {
                R(i).stamp, R(i).is_suspect, R(i).directory, R(i).revision, R(i).staged.is_open)
     }
     m.to = 0; m.promised = 0; m.epoch = 0; m.stamp = 0; m.ballot = 0; m.is_suspect = 0; m.is_first = 0; m.is_last = 0;
-    m.base = 0; m.from_entry = 0; m.from_row = 0; m.directory = 0;
+    m.base = 0; m.from_entry = 0; m.from_row = 0; m.directory = 0; m.deleted = 0; m.records = 0;
     spec_clear_transfer(m.part);
     i = 0; j = 0; n = 0; point = 0; recorded = 0
 }

@@ -15,7 +15,7 @@ foreach(what switchover failovers pages snapshot majority restart three_commands
         pulls_ahead vouches)
   suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full ${SPIN})
 endforeach()
-foreach(what identities_deltas members_promotion members_replacement doubt_losses)
+foreach(what identities_deltas identities_records members_promotion members_replacement doubt_losses)
   suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full ${SPIN})
 endforeach()
 # These are the configurations in BEYOND_CI of check.py.

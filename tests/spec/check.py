@@ -68,6 +68,7 @@ CONFIGURATIONS = {
     "groups_witness_restart": dict(TRUSTED, WITNESS=1, RESTARTS=1, FAILOVERS=1, WRITES=1),
     "groups_witness_lies": dict(WITNESS, LIES=2, FAILOVERS=2, WRITES=3),
     "identities_deltas": dict(CHANGES=2, CANDIDACIES=1),
+    "identities_records": dict(RECORDS=1, CHANGES=2, CANDIDACIES=1),
     "doubt_losses": dict(LOSSES=2, RESTARTS=2),
     # In members.pml, a set of regions has a bit for each region.
     "members_promotion": dict(VOTERS=0b0011, JOINING=0b0100, RESTORABLE=0b0111),
@@ -191,6 +192,8 @@ IDENTITIES_PLANTED = {
     "STAGING_SURVIVES_ITEM": "identities_three_entries",
     "STAGING_SURVIVES_RESTORE": "identities_restore",
     "COPIES_MIXED": "identities_late_pages",
+    "COPY_WITHOUT_RECORDS": "identities_records",
+    "CHANGES_WITHOUT_RECORDS": "identities_records",
 }
 MEMBERS_PLANTED = {
     "PAGE_SURVIVES_PROMOTION": "members_promotion",
