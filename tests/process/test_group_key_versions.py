@@ -1,6 +1,5 @@
 """A secret's versions can be under different KMS keys. No command that moves or copies the secret opens one to a caller whom its key refuses."""
 import collections
-import datetime
 import json
 import random
 import subprocess
@@ -128,7 +127,7 @@ class Journey:
             self.run("switchover", "--group", self.group, "--to", EAST)
             self.primary = EAST
         backups.wait_safe(self.site.cluster, EAST)
-        moment = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
+        moment = backups.now()
         time.sleep(0.05)
         assert self.site.root.outcome("DeleteSecret", SecretId=self.secret.name, ForceDeleteWithoutRecovery=True) == "ok", self.secret
         backups.wait_safe(self.site.cluster.wait_idle(), EAST)
