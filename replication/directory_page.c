@@ -427,6 +427,7 @@ enum errc directory_page_write(const struct directory_eyes *eyes,
     }
     ask.has_level = end.has_level = end.has_epoch = end.has_revision = from.has_level = true;
     ask.level = end.level = from.level = LEVEL_OF_IDENTITY_GROUP;
+    end.has_is_grouped = end.is_grouped = true;
     end.region = (char *)(uintptr_t)eyes->region;
     end.home = head->home;
     end.epoch = from.epoch = head->epoch;

@@ -17,6 +17,7 @@
 #include "replication/groups/group_inbound_keys.h"
 #include "replication/groups/witness_inbound.h"
 #include "replication/groups/witness_seal.h"
+#include "replication/identities/deactivation_exchange.h"
 #include "replication/inbound_check.h"
 #include "replication/inbound_values.h"
 #include "replication/wire.h"
@@ -322,8 +323,14 @@ static enum errc take_identities(struct work *work, struct err *err) {
         return err_set(err, ERR_MALFORMED, "the page of the identities is malformed");
     }
     const Redoubt__DirectoryPage *page = work->directory.page;
-    enum errc code = view_level(work->view, &level);
+    /* The records come first, so that no receipt covers a deletion whose record is missing. */
+    enum errc code =
+        deactivation_page_take(work->view, work->context->region, page, &work->prerequisite);
 
+    if (work->prerequisite != NULL) {
+        return OK;
+    }
+    code = code == OK ? view_level(work->view, &level) : code;
     code =
         code == OK ? directory_answer_seal(work->context->keyring, level, &work->directory) : code;
     *part = *wire->identities;
@@ -391,7 +398,7 @@ static enum errc take_group_item(struct work *work, size_t at, struct err *err) 
     return OK;
 }
 
-/* Ends early, with work->prerequisite set, when a key must be made first. */
+/* Ends early, with work->prerequisite set, when another command must be applied first. */
 static enum errc take_items(struct work *work, struct err *err) {
     size_t n = work->wire->n_items;
     size_t room = n == 0 ? 1 : n;

@@ -34,9 +34,9 @@ struct inbound_context {
 };
 
 /* Make a proposal of a batch. *ret_prerequisite: the proposal only creates a key that is missing,
- * or notes where the sender is; propose it, then call again with the same bytes. *ret owned by the
- * caller. ERR_MALFORMED, ERR_ACCESS_DENIED (the certificate's region is not the sender named),
- * ERR_SEALED. */
+ * notes where the sender is, or merges records of access keys; propose it, then call again with the
+ * same bytes. *ret owned by the caller. ERR_MALFORMED, ERR_ACCESS_DENIED (the certificate's region
+ * is not the sender named), ERR_SEALED. */
 MUSTCHECK enum errc inbound_prepare(const struct inbound_context *context, const char *peer_region,
                                     const uint8_t *data, size_t len, struct proposal **ret,
                                     bool *ret_prerequisite, struct err *err);

@@ -48,8 +48,8 @@ MUSTCHECK enum errc signer_may_differ(const struct view *view, const struct call
  * It returns false for a key that may not have arrived yet, and if the store cannot be read. */
 bool signer_is_revoked(struct engine *engine, const char *access_key_id);
 /* Returns true if this region has applied a deletion of the key, but its list of deactivations has
- * no record of that deletion. The list travels separately, and does not arrive if the home is lost
- * in between. A recorded deletion is left to signer_is_revoked(), because only the list shows
+ * no record of that deletion. A full list forgets records, and release 0.4.0 sends none in a
+ * group's pages. A recorded deletion is left to signer_is_revoked(), because only the list shows
  * whether it was undone. The call reads up to LIMIT_DIRECTORY_DELETIONS rows. */
 bool signer_was_deleted_without_record(struct engine *engine, const char *access_key_id);
 

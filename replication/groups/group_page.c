@@ -5,6 +5,7 @@
 #include "replication/groups/witness_items.h"
 #include "replication/groups/witness_page.h"
 #include "replication/groups/witness_reports.h"
+#include "replication/identities/deactivation_exchange.h"
 #include "replication/replicated_fields.h"
 #include "replication/wire.h"
 #include "state/commands/groups/group_report.h"
@@ -276,17 +277,23 @@ static enum errc append_held(struct writer *writer, uint64_t stamp, char *name) 
     return append_item(writer, &item);
 }
 
-/* A witness cannot read the page, so its part also says where the page leads. */
-static enum errc append_sealed_identities(struct writer *writer, Redoubt__WireItem *item) {
+/* Adds the records of access keys to `page`, and appends the item with that page. */
+static enum errc append_directory_page(struct writer *writer, Redoubt__WireItem *item,
+                                       struct buf *page) {
+    const struct group_message *message = writer->message;
     AUTO(directory_answer_fini) struct directory_answer written = {.page = NULL};
-    const enum errc code = directory_answer_read(
-        &written, writer->message->region, item->directory_page.data, item->directory_page.len);
+    enum errc code = directory_answer_read(&written, message->region, page->data, page->len);
 
+    code = code == OK ? deactivation_page_add(message->view, written.page, page) : code;
     if (code != OK) {
         return code;
     }
-    directory_page_place(written.page, item->identities);
-    item->identities->since = writer->message->to->marked;
+    FIELD_SET(item, directory_page, ((ProtobufCBinaryData){.len = page->len, .data = page->data}));
+    /* A witness cannot read the page, so its part also says where the page leads. */
+    if (writer->seal != NULL) {
+        directory_page_place(written.page, item->identities);
+        item->identities->since = message->to->marked;
+    }
     return append_item(writer, item);
 }
 
@@ -312,13 +319,10 @@ static enum errc append_identities(struct writer *writer, Redoubt__WireItem *ite
     }
     const enum errc code = directory_page_write(&eyes, part.has_since ? &marked : part.from, &page);
 
-    FIELD_SET(item, directory_page, ((ProtobufCBinaryData){.len = page.len, .data = page.data}));
     item->identities = &part;
     writer->item.known_min = 1; /* no other member's page may copy the item */
     writer->item.known_max = 0;
-    const enum errc appended = code != OK             ? code
-                               : writer->seal != NULL ? append_sealed_identities(writer, item)
-                                                      : append_item(writer, item);
+    const enum errc appended = code == OK ? append_directory_page(writer, item, &page) : code;
 
     item->identities = NULL;
     return appended;

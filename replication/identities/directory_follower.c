@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "replication/directory_page.h"
+#include "replication/identities/deactivation_exchange.h"
 #include "replication/identities/directory_losses.h"
 #include "replication/identities/directory_news.h"
 
@@ -495,7 +496,7 @@ static void take_copy(struct directory_follower *follower, struct node *node,
     const enum errc code =
         follower->has_merged || follower->level < LEVEL_OF_HOME_MOVES
             ? OK
-            : directory_merge_new(eyes->view, answer->page->deactivations, &merge);
+            : deactivation_page_take(eyes->view, eyes->region, answer->page, &merge);
 
     follower->away_since_ms = 0;
     follower->is_merging = merge != NULL;

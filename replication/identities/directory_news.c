@@ -1,6 +1,7 @@
 #include "replication/identities/directory_news.h"
 
 #include "base/log.h"
+#include "replication/identities/deactivation_exchange.h"
 #include "replication/identities/directory_losses.h"
 #include "replication/identities/sign_out_exchange.h"
 
@@ -110,37 +111,6 @@ static void take_recorded(struct directory_news *news) {
     }
 }
 
-enum errc directory_merge_new(const struct view *view, Redoubt__Deactivations *theirs,
-                              struct proposal **ret) {
-    Redoubt__Deactivations command = REDOUBT__DEACTIVATIONS__INIT;
-    Redoubt__Deactivations *own = NULL;
-
-    *ret = NULL;
-    if (theirs == NULL) {
-        return OK;
-    }
-    const enum errc code =
-        theirs->n_items <= DEACTIVATIONS_MAX ? view_deactivations(view, &own) : ERR_MALFORMED;
-    if (code != OK) {
-        return code;
-    }
-    command.items = theirs->items;
-    for (size_t i = 0; i < theirs->n_items; i++) {
-        Redoubt__Deactivation *item = theirs->items[i];
-
-        if (item->key_id != NULL && deactivation_is_news(own, item)) {
-            theirs->items[i] = theirs->items[command.n_items];
-            theirs->items[command.n_items++] = item;
-        }
-    }
-    redoubt__deactivations__free_unpacked(own, NULL);
-    if (command.n_items == 0) {
-        return OK;
-    }
-    *ret = proposal_new(COMMAND_DIRECTORY_MERGE, &command.base);
-    return *ret != NULL ? OK : ERR_NO_MEMORY;
-}
-
 static void take_answer(struct source *source, struct node *node, const struct view *view,
                         const Redoubt__Directory *head) {
     struct directory_news *news = source->news;
@@ -168,7 +138,7 @@ static void take_answer(struct source *source, struct node *node, const struct v
             directory_log_losses(view, news->options->region, head, answer.page);
             propose(news, node,
                     directory_follow_new(answer.page->move, news->options->home, false));
-        } else if (directory_merge_new(view, answer.page->deactivations, &merge) == OK &&
+        } else if (deactivation_page_take(view, news->options->region, answer.page, &merge) == OK &&
                    merge != NULL) {
             propose(news, node, merge); /* the next answer brings the sign-outs again */
         } else if (sign_out_answer_take(view, answer.page, world_wall_ms(news->options->world),

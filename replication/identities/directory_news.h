@@ -48,9 +48,5 @@ static inline bool directory_is_shared_with(struct peer_regions *regions, const 
 /* Returns an owned DIRECTORY_FOLLOW, or NULL without memory. A NULL `setting` ends the move. */
 struct proposal *directory_follow_new(const Redoubt__DirectoryMove *move, const char *setting,
                                       bool only_at_home);
-/* Sets *ret to an owned DIRECTORY_MERGE with the records in `theirs` that this region lacks, or to
- * NULL if it lacks none. `theirs` may be NULL, and is reordered. */
-MUSTCHECK enum errc directory_merge_new(const struct view *view, Redoubt__Deactivations *theirs,
-                                        struct proposal **ret);
 
 #endif

@@ -12,13 +12,16 @@ import pytest
 
 import background
 import groups
+import witness
 from cluster import BINARY, LEVEL, Cluster, eventually
 from groups import EAST, EUROPE, WEST
 from identity_load import IdentityLoad
 from key_boundaries import PAIRS, Site
 from releases import OF_LEVEL_12, RELEASES, UNNUMBERED, release_binary
 from runbook import REGION, SEED, Load, assert_same_on, members, region, status, wait_voter
-from test_group_home import findings
+from test_directory import knows
+from test_group_deleted_keys import delete_through_the_witness
+from test_group_home import create_user, findings
 from test_group_key_versions import DEFAULT, EVERYTHING, Mixed
 from test_group_majority import call
 
@@ -380,3 +383,23 @@ def test_a_protected_account_keeps_its_far_writes_while_each_node_is_upgraded():
         cluster.wait_idle()
         cluster.kill(EAST)
         assert {name: eventually(lambda: read_value(WEST, name)) for name in acknowledged} == acknowledged
+
+
+@pytest.mark.parametrize("former", [EAST, WEST], ids=["the former release writes", "the former release reads"])
+def test_both_releases_read_the_identities_that_the_other_has_stored_in_a_witness(former):
+    """Only today's pages have records of access keys, in a field that release 0.4.0 knows and ignores there."""
+    with witness.deployment() as cluster:
+        for place in (former, witness.WITNESS):
+            cluster.stop(place)
+            cluster.binaries[place] = release_binary("0.4.0")
+            cluster.start(place)
+            cluster.spoil({})
+            witness.wait_protected(cluster)
+        groups.command(cluster, EAST, "region", "move-home", EAST)
+        witness.wait_protected(cluster)
+        deleted = delete_through_the_witness(cluster, 30)
+        hired = cluster.client(EAST, service="iam").create_access_key(UserName="user-0")["AccessKey"]
+        cluster.kill(EAST)
+        create_user(cluster, WEST, "next")
+        assert knows(cluster, WEST, hired) and not knows(cluster, WEST, deleted)
+        assert cluster.metric(WEST, "redoubt_witness_rejected_messages_total") == 0

@@ -31,8 +31,6 @@ class Fact:
     spreads_late = False  # true after a change that a region may acknowledge while it is cut off
     acknowledged_by = None  # the node that has acknowledged such a change
     is_read_at_once = True  # observe() sends a single request
-    is_deleted_key = False  # the last acknowledged change has deleted an access key
-    is_unchecked = False  # the last observation was an answer that the member cannot check the credentials
 
     def __init__(self, world, name, first_state):
         self.world, self.name, self.client = world, name, world.client
@@ -67,7 +65,6 @@ class Fact:
         self.states.append(state)
         answer = self.call(action, **arguments)
         self.acknowledged = len(self.states) - 1
-        self.is_deleted_key = action == "iam:DeleteAccessKey"
         return answer
 
     def shows(self, client, floor):
@@ -137,7 +134,6 @@ class Access(Fact):
         answer = client.but(**self.credentials).call("GetSecretValue", SecretId=CANARY)
         if answer.code == "ExpiredTokenException":  # no world lasts as long as a session
             return EXPIRED, answer.region
-        self.is_unchecked = answer.is_behind and "cannot check the credentials" in answer.message
-        if self.is_unchecked and self.world.promised(self) == 0:
+        if answer.is_behind and "cannot check the credentials" in answer.message and self.world.promised(self) == 0:
             return REFUSED, answer.region  # the member may lack the credentials yet, so it must refuse them with an error that SDKs retry
         return None if answer.is_unavailable else REFUSED if answer.code in REFUSALS else ALLOWED, answer.region

@@ -30,9 +30,6 @@ KNOWN = [
     Known("forgotten-group-refuses-a-key", "A region whose whole data folder has gone back to before its first group, and that reaches no peer, "
           "passes /readyz and gives a final refusal for a later access key.",
           "serves", "snapshot started-alone damaged-site own-isolate !unanswered !passes-current !former-site", (88538,)),
-    Known("rebuilt-member-retries-a-deleted-key", "Without --automatic, a rebuilt member answers a deleted access key with a 503 instead of a "
-          "final refusal while the home is away, if the only record of the deletion was lost in the rebuild.",
-          "identity-kept", "!automatic rebuild home-moved impaired unanswered refusal-promised deleted-key credentials-unchecked", (3004336,)),
 
     # KMS keys
     Known("lost-key", "A member that has gone back to before a single-Region key of its own fails the reads of the secrets under that key, "

@@ -85,9 +85,7 @@ class World:
         if not fact.is_retired:
             fact.is_retired = True
             present = {"seen-by-majority": fact.was_seen_by_majority(), "keyed": fact.is_keyed, "unanswered": state is None,
-                       "wrong-state": state is not None, "refused": state == REFUSED, "expired": state == EXPIRED,
-                       "refusal-promised": fact.states[self.promised(fact)] == REFUSED,
-                       "deleted-key": fact.is_deleted_key, "credentials-unchecked": fact.is_unchecked}
+                       "wrong-state": state is not None, "refused": state == REFUSED, "expired": state == EXPIRED}
             self.report(f"{fact.subject}-kept", f"{fact.name}: {text}", [word for word, is_true in present.items() if is_true])
 
     def note_destruction(self, region):
