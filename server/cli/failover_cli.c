@@ -255,8 +255,9 @@ static enum errc decide(struct cli *cli, const struct decision *decision, struct
 /* --- rejoin --- */
 
 /* Waits until each peer has reported all of its promotions, and the replicas in that peer have been
- * verified. If a peer fails or times out, its name and the reason are added to `unknown`. */
-static enum errc wait_for_peers(struct cli *cli, json_t *unknown, struct err *err) {
+ * verified. Each peer's name becomes a key of `peers`. If a peer fails or times out, its name and
+ * the reason are added to `unknown`. */
+static enum errc wait_for_peers(struct cli *cli, json_t *peers, json_t *unknown, struct err *err) {
     AUTO(json_text_release)
     json_t *request = json_object(); /* its "region" is a cursor over the peers */
     AUTO(json_text_release) json_t *peer = NULL;
@@ -283,6 +284,7 @@ static enum errc wait_for_peers(struct cli *cli, json_t *unknown, struct err *er
             member_set_text(unknown, region,
                             reason[0] != '\0' ? reason : "its report did not finish in time");
         }
+        member_set(peers, region, json_true());
         member_set_text(request, "region", region);
         polls = failures = 0;
     }
@@ -291,7 +293,8 @@ static enum errc wait_for_peers(struct cli *cli, json_t *unknown, struct err *er
 
 /* A summary of the local secrets whose replicas were promoted in other regions. */
 struct promotions {
-    json_t *regions; /* its keys are the regions that have promoted a secret */
+    json_t *regions;     /* its keys are the regions that have promoted a secret */
+    const json_t *peers; /* its keys are the present peers */
     bool has_replicas, may_omit_regions;
 };
 
@@ -324,6 +327,25 @@ static void missed_cell(struct text_table *table, const json_t *row) {
     text_table_add(table, is_known ? "%" PRId64 : "?", member_int(row, "missed"));
 }
 
+/* A region that is no longer a peer cannot send its secrets back. Returns true if that applies to
+ * every region that has promoted a secret. */
+static bool print_removed_regions(const char *own, const struct promotions *promotions) {
+    const char *region;
+    const json_t *value;
+    size_t n_removed = 0;
+
+    json_object_foreach(promotions->regions, region, value) {
+        if (json_object_get(promotions->peers, region) == NULL) {
+            print(stdout,
+                  "%s is no longer a peer of %s. If %s is lost, keep the secrets that it has "
+                  "promoted.\n",
+                  region, own, region);
+            n_removed++;
+        }
+    }
+    return n_removed == json_object_size(promotions->regions);
+}
+
 static void print_choices(struct cli *cli, const struct promotions *promotions) {
     const size_t n_regions = json_object_size(promotions->regions);
     const char *own = cli->server.region, *region, *separator = "\nSeveral regions have promoted: ";
@@ -332,20 +354,27 @@ static void print_choices(struct cli *cli, const struct promotions *promotions) 
     print(stdout,
           "\nEach of these secrets was promoted in another region, and also still exists in %s.\n"
           "MISSED counts the changes in %s that never reached the promoted secret.\n"
-          "After `redoubt region promote`, the secret's rotation in %s is paused.\n"
-          "Choose one of these for each secret:\n\n"
-          "  Replace it with a replica of the promoted secret. Run in %s:\n"
-          "      redoubt region return %s (--overwrite NAME,... | --all)\n"
+          "After `redoubt region promote`, the secret's rotation in %s is paused.\n",
+          own, own, own);
+    const bool may_return = !print_removed_regions(own, promotions) || promotions->may_omit_regions;
+
+    print(stdout, "Choose one of these for each secret:\n\n");
+    if (may_return) {
+        print(stdout,
+              "  Replace it with a replica of the promoted secret. Run in %s:\n"
+              "      redoubt region return %s (--overwrite NAME,... | --all)\n",
+              n_regions == 1 && !promotions->may_omit_regions
+                  ? json_object_iter_key(json_object_iter(promotions->regions))
+                  : "the region that your clients use",
+              own);
+    }
+    print(stdout,
           "  Delete it in %s, with a recovery window of 30 days:\n"
           "      redoubt region rejoin (--delete NAME,... | --delete-all)\n"
           "  Keep both as independent secrets:\n"
           "      redoubt region rejoin (--keep NAME,... | --keep-all)\n",
-          own, own, own,
-          n_regions == 1 && !promotions->may_omit_regions
-              ? json_object_iter_key(json_object_iter(promotions->regions))
-              : "the region that your clients use",
-          own, own);
-    if (n_regions > 1) {
+          own);
+    if (may_return && n_regions > 1) {
         json_object_foreach(promotions->regions, region, value) {
             print(stdout, "%s%s", separator, region);
             separator = ", ";
@@ -389,9 +418,10 @@ static void print_change_choices(const char *own, uint64_t n) {
           count_text(many, n, "replica was", "replicas were"), own, own, own);
 }
 
-static enum errc list_conflicts(struct cli *cli, bool is_partial, struct err *err) {
+static enum errc list_conflicts(struct cli *cli, const json_t *peers, bool is_partial,
+                                struct err *err) {
     AUTO(json_text_release) json_t *regions = json_object();
-    struct promotions promotions = {.regions = regions};
+    struct promotions promotions = {.regions = regions, .peers = peers};
     struct pager stale = {
         .operation = "ListStaleSecrets",
         .list = "secrets",
@@ -439,6 +469,7 @@ static enum errc list_conflicts(struct cli *cli, bool is_partial, struct err *er
 }
 
 static enum errc run_rejoin(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *peers = json_object();
     AUTO(json_text_release) json_t *unknown = json_object();
     const struct decision *decision = NULL;
     const json_t *reason;
@@ -449,14 +480,16 @@ static enum errc run_rejoin(struct cli *cli, struct err *err) {
         decision = is_chosen(cli, &rejoin_decisions[i]) ? &rejoin_decisions[i] : decision;
     }
     /* The wait only makes the list complete. Secrets that the user names are already listed. */
-    code = decision != NULL && arg_given(cli, decision->names) ? OK
-                                                               : wait_for_peers(cli, unknown, err);
+    code = decision != NULL && arg_given(cli, decision->names)
+               ? OK
+               : wait_for_peers(cli, peers, unknown, err);
     if (code != OK) {
         return code;
     }
     const bool is_partial = json_object_size(unknown) > 0;
     out_text(cli, "region", cli->server.region);
-    code = decision != NULL ? decide(cli, decision, err) : list_conflicts(cli, is_partial, err);
+    code =
+        decision != NULL ? decide(cli, decision, err) : list_conflicts(cli, peers, is_partial, err);
     out_member(cli, "done", json_boolean(code == OK && !cli->server.is_unclear && !is_partial));
     if (code != OK || !is_partial) {
         return code;

@@ -91,6 +91,18 @@ def test_rejoin_does_not_choose_between_regions_that_promoted(regions):
     assert "Kept 1 secret " in region_command(regions, EAST, "rejoin", "--keep", "both")
 
 
+def test_rejoin_advises_no_command_in_a_removed_region():
+    with Cluster((EAST, WEST)) as two:
+        create(two.start(), "alone", WEST)
+        two.client(WEST).stop_replication_to_replica(SecretId="alone")
+        assert promoted(two, "alone") == {WEST: 0}
+        two.kill(WEST)
+        region_command(two, EAST, "remove", WEST, "--force")
+        listing = region_command(two, EAST, "rejoin")
+        assert f"{WEST} is no longer a peer of {EAST}." in listing and "region return" not in listing
+        assert "Kept 1 secret " in region_command(two, EAST, "rejoin", "--keep", "alone")
+
+
 def promote_during_a_rotation(regions, functions, name, promote):
     """Returns the version of a rotation whose first step has ended after the promotion."""
     east = create(regions, name, EU)
