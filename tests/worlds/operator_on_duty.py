@@ -22,6 +22,7 @@ ENDS = {"repair_disk": ("disk",), "set_clock": ("clock", "wrong_start"), "stop_d
         "remove_cause": ("key",),
         "start": ("kill", "pause", "disk", "clock", "wrong_start", "isolate", "cut", "snapshot", "restore", "rebuild")}
 ADVISED_PLACE = re.compile(r"(?i)\brun (?:this |`[^`]+` )?(?:on a node of|in) ([a-z]+-[a-z]+-\d)")
+LOST_CHANGES = re.compile(r"(?m)^ACCOUNT +SECRET +REPLICA IN")
 
 
 class Interrupted(Exception):
@@ -120,6 +121,8 @@ class Operator(cures.Person):
     def fill(self, blank, step, shown):
         if blank in ("NEW_REGION", "HOST"):
             return [self.guest if blank == "NEW_REGION" else self.deployment.address(self.guest_port)]
+        if blank == "NAMES" and re.search(r"region rejoin --(keep|delete)", step["command"]):
+            shown = LOST_CHANGES.split(shown)[0]  # these options take the names of the first of the command's two tables
         self.listed = sorted(set(re.findall(r"(?m)^[0-9a-f]{16}\b" if blank == "ID" else r"\b(?:app|other)/[\w-]+", shown)))
         return [",".join(self.listed)] if blank == "NAMES" and self.listed else self.listed
 
