@@ -5,6 +5,7 @@
 #include "backup/successor.h"
 #include "base/iso_time.h"
 #include "state/commands/command.h"
+#include "state/commands/entry_date.h"
 #include "state/fsm.h"
 
 #include <stdio.h>
@@ -27,8 +28,15 @@ static void ignore_dirty(void *arg, const char *region) {
     (void)arg, (void)region;
 }
 
-static bool is_wanted(const struct replay *replay, uint64_t index, int64_t date_ms) {
+/* A member merges the record of a deleted access key just before it applies the deletion. That
+ * entry has no date, and must not become part of a restore to before the deletion. */
+static bool is_wanted(const struct replay *replay, const struct series_part *part, size_t at) {
     const struct rebuild_options *options = replay->options;
+    const struct core_entry *entry = &part->entries[at];
+    const uint64_t index = part->first + at;
+    const int64_t date_ms = part->dates_ms[at] == 0 && entry->type == CORE_COMMAND
+                                ? entry_merged_ms(entry->data, entry->len)
+                                : part->dates_ms[at];
 
     return (date_ms <= options->at_ms || index <= replay->surely) &&
            (options->until_index == 0 || index <= options->until_index);
@@ -45,8 +53,7 @@ static size_t apply_part(void *arg, const struct series_part *part) {
     if (rebuild_may_go_on(replay->options, &ignored) != OK) {
         return 0;
     }
-    while (n < part->n && !replay->is_newer &&
-           is_wanted(replay, part->first + n, part->dates_ms[n])) {
+    while (n < part->n && !replay->is_newer && is_wanted(replay, part, n)) {
         const struct core_entry *entry = &part->entries[n];
         replay->is_newer =
             entry->type == CORE_COMMAND && !entry_is_of_this_release(entry->data, entry->len);
@@ -133,15 +140,15 @@ static size_t find_return(void *arg, const struct series_part *part) {
     for (size_t i = 0; i < part->n; i++) {
         const int64_t date_ms = part->dates_ms[i];
         const int64_t step_ms = date_ms - found->last_ms;
-        if (found->last_ms == 0 && date_ms <= found->at_ms + JUMP_MS) {
-            return 0; /* the usual case: the clock did not jump */
-        }
         if (date_ms == 0) {
             continue;
         }
         if (date_ms <= found->at_ms) {
             found->index = part->first + i;
             return i;
+        }
+        if (found->last_ms == 0 && date_ms <= found->at_ms + JUMP_MS) {
+            return i; /* the usual case: the clock did not jump */
         }
         if (found->last_ms != 0) { /* cap the step: a large one may be a clock jump */
             found->left_ms -= step_ms > JUMP_MS ? JUMP_MS : step_ms < -JUMP_MS ? 0 : step_ms;
@@ -155,8 +162,8 @@ static size_t find_return(void *arg, const struct series_part *part) {
 }
 
 /* The replay has stopped at an entry dated after the requested time. If a later entry is dated at
- * or before the requested time, the leader's clock was temporarily ahead. In that case, continue
- * the replay up to and including the later entry. */
+ * or before the requested time, the leader's clock was temporarily ahead, or the clock behind a
+ * merged record. In that case, continue the replay up to and including the later entry. */
 static enum errc pass_jumps(struct replay *replay, const char *series, struct err *err) {
     const int64_t at_ms = replay->options->at_ms;
     struct return_of_clock found = {.index = 1};

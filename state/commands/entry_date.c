@@ -80,3 +80,32 @@ int64_t entry_date_ms(const uint8_t *data, size_t len) {
     }
     return latest;
 }
+
+static uint64_t latest_record(const Redoubt__Deactivations *merge) {
+    uint64_t latest = 0;
+
+    for (size_t i = 0; merge != NULL && i < merge->n_items; i++) {
+        latest = merge->items[i]->stamp > latest ? merge->items[i]->stamp : latest;
+        latest = merge->items[i]->deletion > latest ? merge->items[i]->deletion : latest;
+    }
+    return latest;
+}
+
+int64_t entry_merged_ms(const uint8_t *data, size_t len) {
+    struct envelope envelope;
+    uint64_t latest = 0;
+    size_t used = 0;
+
+    for (size_t at = 0; at < len && envelope_next(data + at, len - at, &envelope, &used) == OK;
+         at += used) {
+        Redoubt__Deactivations *merge =
+            envelope.type == COMMAND_DIRECTORY_MERGE
+                ? redoubt__deactivations__unpack(NULL, envelope.payload_len, envelope.payload)
+                : NULL;
+        const uint64_t date = latest_record(merge);
+
+        latest = date > latest ? date : latest;
+        redoubt__deactivations__free_unpacked(merge, NULL);
+    }
+    return latest < INT64_MAX ? (int64_t)latest : INT64_MAX;
+}

@@ -3,6 +3,7 @@ import botocore.exceptions
 import pytest
 
 import groups
+import undoing
 import witness
 from cluster import eventually
 from groups import EAST, EUROPE, WEST
@@ -24,7 +25,7 @@ def delete_key(cluster, key):
     iam(cluster, EAST).delete_access_key(UserName="dismissed", AccessKeyId=key["AccessKeyId"])
 
 
-def refusal(cluster, region, key):
+def refusal_of(cluster, region, key):
     with pytest.raises(botocore.exceptions.ClientError) as caught:
         client(cluster, "sts", region, key).get_caller_identity()
     return caught.value.response["Error"]["Code"]
@@ -32,8 +33,8 @@ def refusal(cluster, region, key):
 
 def expect_final_refusal(cluster, region, key):
     """The region must be cut off. It then cannot know whether another key is new, so only a record lets it refuse `key` for good."""
-    eventually(lambda: refusal(cluster, region, UNKNOWN) == "ServiceUnavailable", every=0.5, what=f"the doubt of {region}")
-    assert refusal(cluster, region, key) == "InvalidClientTokenId"
+    eventually(lambda: refusal_of(cluster, region, UNKNOWN) == "ServiceUnavailable", every=0.5, what=f"the doubt of {region}")
+    assert refusal_of(cluster, region, key) == "InvalidClientTokenId"
 
 
 def delete_through_the_witness(cluster, later_changes):
@@ -91,3 +92,16 @@ def test_a_home_that_has_gone_back_to_before_its_group_does_not_undo_the_record(
         cluster.wait_idle()
         isolate(cluster, WEST)
         expect_final_refusal(cluster, WEST, key)
+
+
+@pytest.mark.parametrize("region", [EAST, WEST], ids=["the home", "a member"])
+def test_an_undo_to_just_before_the_deletion_brings_the_key_back_active(region):
+    """In a member's log, the record comes before the deletion, in an entry without a date."""
+    with undoing.protected() as cluster:
+        key = create_key(cluster)
+        at = undoing.moment(cluster)
+        delete_key(cluster, key)
+        cluster.wait_idle()
+        name = f"access-key/{key['AccessKeyId']}"
+        assert undoing.undo(cluster, region, at, name)["plan"] == {name: "recreated"}
+        assert all(knows(cluster, each, key) for each in cluster.regions)

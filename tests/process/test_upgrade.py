@@ -20,7 +20,7 @@ from key_boundaries import PAIRS, Site
 from releases import OF_LEVEL_12, RELEASES, UNNUMBERED, release_binary
 from runbook import REGION, SEED, Load, assert_same_on, members, region, status, wait_voter
 from test_directory import knows
-from test_group_deleted_keys import delete_through_the_witness
+from test_group_deleted_keys import delete_through_the_witness, refusal_of
 from test_group_home import create_user, findings
 from test_group_key_versions import DEFAULT, EVERYTHING, Mixed
 from test_group_majority import call
@@ -401,5 +401,7 @@ def test_both_releases_read_the_identities_that_the_other_has_stored_in_a_witnes
         hired = cluster.client(EAST, service="iam").create_access_key(UserName="user-0")["AccessKey"]
         cluster.kill(EAST)
         create_user(cluster, WEST, "next")
-        assert knows(cluster, WEST, hired) and not knows(cluster, WEST, deleted)
+        assert knows(cluster, WEST, hired)
+        # One of the two releases has dropped the record, so the refusal is final only once the site is current.
+        assert eventually(lambda: {refusal_of(cluster, WEST, deleted)} - {"ServiceUnavailable"}, what="a final refusal") == {"InvalidClientTokenId"}
         assert cluster.metric(WEST, "redoubt_witness_rejected_messages_total") == 0

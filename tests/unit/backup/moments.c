@@ -135,9 +135,49 @@ static void a_backup_of_the_empty_state_comes_back(void **state) {
     past_fini(&past);
 }
 
+/* The node merges the record of a key that another region has deleted at `deleted_ms`. */
+static void merge_deletion(struct past *past, int64_t deleted_ms) {
+    Redoubt__Deactivation record = REDOUBT__DEACTIVATION__INIT, *records = &record;
+    Redoubt__Deactivations merge = REDOUBT__DEACTIVATIONS__INIT;
+    char key_id[32];
+
+    (void)snprintf(key_id, sizeof(key_id), "AKIA%016" PRIu64, past->m.index);
+    record.key_id = key_id;
+    record.has_is_deleted = record.is_deleted = record.has_deletion = true;
+    record.deletion = (uint64_t)deleted_ms;
+    merge.items = &records;
+    merge.n_items = 1;
+    expect_ok(machine_apply(&past->m, COMMAND_DIRECTORY_MERGE, &merge.base));
+    follow(past);
+}
+
+static void a_merge_is_no_older_than_its_records(void **state) {
+    static struct past past;
+    struct world world;
+    bool is_all;
+
+    past_init(&past, &world, first_seed());
+    change(&past);
+    take(&past);
+    merge_deletion(&past, past.m.now_ms + JUMP_MS); /* the other region's clock is ahead */
+    change(&past);
+    merge_deletion(&past, past.m.now_ms - JUMP_MS);
+    const uint64_t index = past.m.index;
+    const int64_t before_ms = past.m.now_ms + 1;
+
+    past.m.now_ms += 2;
+    merge_deletion(&past, past.m.now_ms);
+    change(&past);
+    send_log(&past);
+    assert_int_equal(expect_moment(&past, before_ms, &is_all), index);
+    assert_int_equal(expect_moment(&past, REBUILD_LATEST, &is_all), past.m.index);
+    past_fini(&past);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(any_moment_comes_back),
-                                       cmocka_unit_test(a_backup_of_the_empty_state_comes_back)};
+                                       cmocka_unit_test(a_backup_of_the_empty_state_comes_back),
+                                       cmocka_unit_test(a_merge_is_no_older_than_its_records)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
