@@ -162,8 +162,8 @@ static size_t find_return(void *arg, const struct series_part *part) {
 }
 
 /* The replay has stopped at an entry dated after the requested time. If a later entry is dated at
- * or before the requested time, the leader's clock was temporarily ahead, or the clock behind a
- * merged record. In that case, continue the replay up to and including the later entry. */
+ * or before the requested time, a clock was ahead, in the leader or in the region of a merged
+ * record. In that case, continue the replay up to and including the later entry. */
 static enum errc pass_jumps(struct replay *replay, const char *series, struct err *err) {
     const int64_t at_ms = replay->options->at_ms;
     struct return_of_clock found = {.index = 1};
