@@ -28,17 +28,20 @@ static void ignore_dirty(void *arg, const char *region) {
     (void)arg, (void)region;
 }
 
-/* A member merges the record of a deleted access key just before it applies the deletion. That
- * entry has no date, and must not become part of a restore to before the deletion. */
+/* A member learns that an access key was deleted from a DIRECTORY_MERGE, just before it applies the
+ * deletion itself. That command has no date, and may share its entry with deferred heartbeats that
+ * are older. The entry's date therefore does not show that it would disable the key too early. */
+static bool merges_later_change(const struct core_entry *entry, int64_t at_ms) {
+    return entry->type == CORE_COMMAND && entry_merged_ms(entry->data, entry->len) > at_ms;
+}
+
 static bool is_wanted(const struct replay *replay, const struct series_part *part, size_t at) {
     const struct rebuild_options *options = replay->options;
-    const struct core_entry *entry = &part->entries[at];
     const uint64_t index = part->first + at;
-    const int64_t date_ms = part->dates_ms[at] == 0 && entry->type == CORE_COMMAND
-                                ? entry_merged_ms(entry->data, entry->len)
-                                : part->dates_ms[at];
+    const bool is_later = part->dates_ms[at] > options->at_ms ||
+                          merges_later_change(&part->entries[at], options->at_ms);
 
-    return (date_ms <= options->at_ms || index <= replay->surely) &&
+    return (!is_later || index <= replay->surely) &&
            (options->until_index == 0 || index <= options->until_index);
 }
 
@@ -140,7 +143,8 @@ static size_t find_return(void *arg, const struct series_part *part) {
     for (size_t i = 0; i < part->n; i++) {
         const int64_t date_ms = part->dates_ms[i];
         const int64_t step_ms = date_ms - found->last_ms;
-        if (date_ms == 0) {
+        if (date_ms == 0 ||
+            (date_ms <= found->at_ms && merges_later_change(&part->entries[i], found->at_ms))) {
             continue;
         }
         if (date_ms <= found->at_ms) {

@@ -38,7 +38,8 @@ struct reading {
     size_t n, room;
     uint64_t place;
     int64_t after_ms, now_ms;
-    bool is_later; /* the most recent entry that has a date is later than `after_ms` */
+    bool is_restored_series; /* in this series, entries count whatever their dates */
+    bool is_later;           /* the most recent entry that has a date is later than `after_ms` */
     bool is_cut;
 };
 
@@ -317,7 +318,8 @@ static size_t note_part(void *arg, const struct series_part *part) {
         if (part->dates_ms[i] != 0) {
             reading->is_later = part->dates_ms[i] > reading->after_ms;
         }
-        if (part->entries[i].type == CORE_COMMAND && reading->is_later) {
+        if (part->entries[i].type == CORE_COMMAND &&
+            (reading->is_restored_series || reading->is_later)) {
             note_entry(reading, &part->entries[i]);
         }
     }
@@ -350,7 +352,8 @@ static enum errc read_log(const struct since_options *options, struct reading *r
             (void)snprintf(folder, sizeof(folder), SERIES_FOLDER "%s/", list.names[i]);
             code = repository_list(repository, folder, take_first, &from, err);
         }
-        reading->is_later = order == 0;
+        reading->is_restored_series = order == 0;
+        reading->is_later = false;
         if (code == OK && from > 0) {
             code = series_read(repository, list.names[i], from, note_part, reading, &next, err);
         }

@@ -323,7 +323,8 @@ static enum errc take_identities(struct work *work, struct err *err) {
         return err_set(err, ERR_MALFORMED, "the page of the identities is malformed");
     }
     const Redoubt__DirectoryPage *page = work->directory.page;
-    /* The records come first, so that no receipt covers a deletion whose record is missing. */
+    /* The page's list of deleted and deactivated keys is merged first. Once this region has
+     * acknowledged the page, a deletion can then no longer be forgotten with a lost home. */
     enum errc code =
         deactivation_page_take(work->view, work->context->region, page, &work->prerequisite);
 

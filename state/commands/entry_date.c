@@ -62,50 +62,49 @@ static int64_t find_int64(const uint8_t *data, size_t len, uint32_t id) {
     return found;
 }
 
-int64_t entry_date_ms(const uint8_t *data, size_t len) {
-    struct envelope envelope;
-    int64_t latest = 0;
-    size_t used = 0;
+static int64_t own_date(const struct envelope *envelope) {
+    const struct command_kind *kind = command_kind_find(envelope->type);
+    const ProtobufCFieldDescriptor *field =
+        kind == NULL ? NULL
+                     : protobuf_c_message_descriptor_get_field_by_name(kind->descriptor, "now_ms");
 
-    for (size_t at = 0; at < len && envelope_next(data + at, len - at, &envelope, &used) == OK;
-         at += used) {
-        const struct command_kind *kind = command_kind_find(envelope.type);
-        const ProtobufCFieldDescriptor *field =
-            kind == NULL
-                ? NULL
-                : protobuf_c_message_descriptor_get_field_by_name(kind->descriptor, "now_ms");
-        int64_t date =
-            field == NULL ? 0 : find_int64(envelope.payload, envelope.payload_len, field->id);
-        latest = date > latest ? date : latest;
-    }
-    return latest;
+    return field == NULL ? 0 : find_int64(envelope->payload, envelope->payload_len, field->id);
 }
 
-static uint64_t latest_record(const Redoubt__Deactivations *merge) {
+static int64_t merged_date(const struct envelope *envelope) {
+    Redoubt__Deactivations *merge =
+        envelope->type == COMMAND_DIRECTORY_MERGE
+            ? redoubt__deactivations__unpack(NULL, envelope->payload_len, envelope->payload)
+            : NULL;
     uint64_t latest = 0;
 
     for (size_t i = 0; merge != NULL && i < merge->n_items; i++) {
         latest = merge->items[i]->stamp > latest ? merge->items[i]->stamp : latest;
         latest = merge->items[i]->deletion > latest ? merge->items[i]->deletion : latest;
     }
-    return latest;
+    redoubt__deactivations__free_unpacked(merge, NULL);
+    return latest < INT64_MAX ? (int64_t)latest : INT64_MAX;
 }
 
-int64_t entry_merged_ms(const uint8_t *data, size_t len) {
+static int64_t latest_date(const uint8_t *data, size_t len,
+                           int64_t (*date_of)(const struct envelope *)) {
     struct envelope envelope;
-    uint64_t latest = 0;
+    int64_t latest = 0;
     size_t used = 0;
 
     for (size_t at = 0; at < len && envelope_next(data + at, len - at, &envelope, &used) == OK;
          at += used) {
-        Redoubt__Deactivations *merge =
-            envelope.type == COMMAND_DIRECTORY_MERGE
-                ? redoubt__deactivations__unpack(NULL, envelope.payload_len, envelope.payload)
-                : NULL;
-        const uint64_t date = latest_record(merge);
+        const int64_t date = date_of(&envelope);
 
         latest = date > latest ? date : latest;
-        redoubt__deactivations__free_unpacked(merge, NULL);
     }
-    return latest < INT64_MAX ? (int64_t)latest : INT64_MAX;
+    return latest;
+}
+
+int64_t entry_date_ms(const uint8_t *data, size_t len) {
+    return latest_date(data, len, own_date);
+}
+
+int64_t entry_merged_ms(const uint8_t *data, size_t len) {
+    return latest_date(data, len, merged_date);
 }

@@ -94,12 +94,12 @@ def test_a_home_that_has_gone_back_to_before_its_group_does_not_undo_the_record(
         expect_final_refusal(cluster, WEST, key)
 
 
-@pytest.mark.parametrize("region", [EAST, WEST], ids=["the home", "a member"])
-def test_an_undo_to_just_before_the_deletion_brings_the_key_back_active(region):
-    """In a member's log, the record comes before the deletion, in an entry without a date."""
+@pytest.mark.parametrize("region, idle_s", [(EAST, 0), (WEST, 0), (WEST, 12)], ids=["the home", "a member", "an idle member"])
+def test_an_undo_to_just_before_the_deletion_brings_the_key_back_active(region, idle_s):
+    """In a member's log, the record comes before the deletion. Its entry has no date, or the earlier date of a deferred heartbeat."""
     with undoing.protected() as cluster:
         key = create_key(cluster)
-        at = undoing.moment(cluster)
+        at = undoing.moment(cluster, idle_s)
         delete_key(cluster, key)
         cluster.wait_idle()
         name = f"access-key/{key['AccessKeyId']}"

@@ -26,13 +26,13 @@ def protected(regions=REGIONS, has_witness=False, before=lambda cluster: None):
         yield cluster.wait_idle()
 
 
-def moment(cluster):
-    """Returns a time at which every running site has all changes so far."""
+def moment(cluster, idle_s=0):
+    """Returns a time at which every running site has all changes so far, and has been idle for `idle_s` seconds."""
     cluster.wait_idle()
     for region in cluster.regions:
         if cluster.node(region) in cluster.processes:
             backups.wait_safe(cluster, region)
-    time.sleep(0.05)
+    time.sleep(0.05 + idle_s)
     taken = backups.now()
     time.sleep(0.05)
     return taken

@@ -5,7 +5,10 @@
 #include "tests/unit/backup/past.h"
 
 #include "backup/rebuild.h"
+#include "backup/restored.h"
 #include "backup/retention.h"
+#include "state/commands/envelope.h"
+#include "storage/sign_outs.h"
 
 enum { REBUILDS = 12, SEEDS = 3 };
 
@@ -135,8 +138,22 @@ static void a_backup_of_the_empty_state_comes_back(void **state) {
     past_fini(&past);
 }
 
-/* The node merges the record of a key that another region has deleted at `deleted_ms`. */
-static void merge_deletion(struct past *past, int64_t deleted_ms) {
+/* Adds a heartbeat to the entry that follow() will store next. */
+static void add_heartbeat(struct past *past, int64_t heard_ms) {
+    Redoubt__InboundBatch heartbeat = REDOUBT__INBOUND_BATCH__INIT;
+    char west[] = WEST;
+    uint8_t payload[64];
+
+    heartbeat.from_region = west;
+    heartbeat.has_now_ms = true;
+    heartbeat.now_ms = heard_ms;
+    envelope_append(&past->tape, COMMAND_INBOUND_BATCH, 1, payload,
+                    redoubt__inbound_batch__pack(&heartbeat, payload));
+}
+
+/* The node merges the record of a key that another region has deleted at `deleted_ms`. Unless
+ * `heard_ms` is 0, a deferred heartbeat of that time shares the entry. */
+static void merge_deletion(struct past *past, int64_t deleted_ms, int64_t heard_ms) {
     Redoubt__Deactivation record = REDOUBT__DEACTIVATION__INIT, *records = &record;
     Redoubt__Deactivations merge = REDOUBT__DEACTIVATIONS__INIT;
     char key_id[32];
@@ -148,10 +165,13 @@ static void merge_deletion(struct past *past, int64_t deleted_ms) {
     merge.items = &records;
     merge.n_items = 1;
     expect_ok(machine_apply(&past->m, COMMAND_DIRECTORY_MERGE, &merge.base));
+    if (heard_ms != 0) {
+        add_heartbeat(past, heard_ms);
+    }
     follow(past);
 }
 
-static void a_merge_is_no_older_than_its_records(void **state) {
+static void expect_stop_before_later_merge(bool has_heartbeats) {
     static struct past past;
     struct world world;
     bool is_all;
@@ -159,14 +179,15 @@ static void a_merge_is_no_older_than_its_records(void **state) {
     past_init(&past, &world, first_seed());
     change(&past);
     take(&past);
-    merge_deletion(&past, past.m.now_ms + JUMP_MS); /* the other region's clock is ahead */
+    /* The other region's clock is ahead. */
+    merge_deletion(&past, past.m.now_ms + JUMP_MS, has_heartbeats ? past.m.now_ms : 0);
     change(&past);
-    merge_deletion(&past, past.m.now_ms - JUMP_MS);
+    merge_deletion(&past, past.m.now_ms - JUMP_MS, has_heartbeats ? past.m.now_ms : 0);
     const uint64_t index = past.m.index;
     const int64_t before_ms = past.m.now_ms + 1;
 
     past.m.now_ms += 2;
-    merge_deletion(&past, past.m.now_ms);
+    merge_deletion(&past, past.m.now_ms, has_heartbeats ? before_ms - 1 : 0);
     change(&past);
     send_log(&past);
     assert_int_equal(expect_moment(&past, before_ms, &is_all), index);
@@ -174,10 +195,66 @@ static void a_merge_is_no_older_than_its_records(void **state) {
     past_fini(&past);
 }
 
+static void a_merge_is_no_older_than_its_records(void **state) {
+    expect_stop_before_later_merge(false);
+}
+
+static void an_earlier_heartbeat_does_not_date_a_merge(void **state) {
+    expect_stop_before_later_merge(true);
+}
+
+static void sign_out(struct past *past, const char *identity) {
+    Redoubt__SignOutsMerge merge = REDOUBT__SIGN_OUTS_MERGE__INIT;
+    Redoubt__SignOuts row = REDOUBT__SIGN_OUTS__INIT, *rows = &row;
+    uint8_t bytes[SIGN_OUT_BYTES];
+
+    sign_out_pack(&(struct sign_out){1, 1, past->m.now_ms, past->m.now_ms + JUMP_MS}, bytes);
+    row.identity = (char *)(uintptr_t)identity;
+    row.has_records = true;
+    row.records = (ProtobufCBinaryData){.len = sizeof(bytes), .data = bytes};
+    merge.rows = &rows;
+    merge.n_rows = 1;
+    expect_ok(machine_apply(&past->m, COMMAND_SIGN_OUTS_MERGE, &merge.base));
+    follow(past);
+}
+
+/* The sign-out has no date, and the entry before it has an earlier one than the restored time. */
+static void a_change_behind_the_stop_at_a_merge_is_reported(void **state) {
+    static struct past past;
+    struct world world;
+    struct restored restored = {.at_ms = 0};
+    char path[SCRATCH_PATH + 16];
+    struct err err;
+
+    past_init(&past, &world, first_seed());
+    change(&past);
+    take(&past);
+    restored.at_ms = past.m.now_ms + 1;
+    past.m.now_ms += 2;
+    merge_deletion(&past, past.m.now_ms, restored.at_ms - 1);
+    sign_out(&past, "AROA1");
+    send_log(&past);
+
+    (void)snprintf(path, sizeof(path), "%s/rebuilt", past.folder);
+    const struct rebuild_options options = {
+        .repository = past.repository, .region = EAST, .path = path, .at_ms = restored.at_ms};
+
+    expect_ok_or_say(state_rebuild(&options, &restored.rebuilt, &err), &err);
+    expect_ok_or_say(restored_read_since(&restored, past.repository, past.m.now_ms, &err), &err);
+    assert_int_equal(restored.since.n, 1);
+    assert_string_equal(restored.since.items[0].name, "sign-out/AROA1");
+    since_free(&restored.since);
+    engine_close(restored.rebuilt.engine);
+    past_fini(&past);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(any_moment_comes_back),
-                                       cmocka_unit_test(a_backup_of_the_empty_state_comes_back),
-                                       cmocka_unit_test(a_merge_is_no_older_than_its_records)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_moment_comes_back),
+        cmocka_unit_test(a_backup_of_the_empty_state_comes_back),
+        cmocka_unit_test(a_merge_is_no_older_than_its_records),
+        cmocka_unit_test(an_earlier_heartbeat_does_not_date_a_merge),
+        cmocka_unit_test(a_change_behind_the_stop_at_a_merge_is_reported)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
