@@ -327,12 +327,22 @@ static void missed_cell(struct text_table *table, const json_t *row) {
     text_table_add(table, is_known ? "%" PRId64 : "?", member_int(row, "missed"));
 }
 
-/* A region that is no longer a peer cannot send its secrets back. Returns true if that applies to
- * every region that has promoted a secret. */
-static bool print_removed_regions(const char *own, const struct promotions *promotions) {
+/* A region that is no longer a peer cannot send its secrets back. */
+static bool has_promoting_peer(const struct promotions *promotions) {
     const char *region;
     const json_t *value;
-    size_t n_removed = 0;
+
+    json_object_foreach(promotions->regions, region, value) {
+        if (json_object_get(promotions->peers, region) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void print_removed_regions(const char *own, const struct promotions *promotions) {
+    const char *region;
+    const json_t *value;
 
     json_object_foreach(promotions->regions, region, value) {
         if (json_object_get(promotions->peers, region) == NULL) {
@@ -340,14 +350,13 @@ static bool print_removed_regions(const char *own, const struct promotions *prom
                   "%s is no longer a peer of %s. If %s is lost, keep the secrets that it has "
                   "promoted.\n",
                   region, own, region);
-            n_removed++;
         }
     }
-    return n_removed == json_object_size(promotions->regions);
 }
 
 static void print_choices(struct cli *cli, const struct promotions *promotions) {
     const size_t n_regions = json_object_size(promotions->regions);
+    const bool may_return = has_promoting_peer(promotions) || promotions->may_omit_regions;
     const char *own = cli->server.region, *region, *separator = "\nSeveral regions have promoted: ";
     const json_t *value;
 
@@ -356,8 +365,7 @@ static void print_choices(struct cli *cli, const struct promotions *promotions) 
           "MISSED counts the changes in %s that never reached the promoted secret.\n"
           "After `redoubt region promote`, the secret's rotation in %s is paused.\n",
           own, own, own);
-    const bool may_return = !print_removed_regions(own, promotions) || promotions->may_omit_regions;
-
+    print_removed_regions(own, promotions);
     print(stdout, "Choose one of these for each secret:\n\n");
     if (may_return) {
         print(stdout,
