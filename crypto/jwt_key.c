@@ -1,7 +1,5 @@
 #include "crypto/jwt_key.h"
 
-#include "crypto/digest.h"
-
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -20,6 +18,7 @@ enum {
     EXPONENT_MAX = 4,
     COORDINATE_MAX = 66, /* of P-521 */
     POINT_MAX = 1 + 2 * COORDINATE_MAX,
+    THUMBPRINT_TEXT_MAX = 256,
 };
 
 static const struct algorithm {
@@ -40,6 +39,7 @@ static const struct algorithm {
 struct jwt_key {
     EVP_PKEY *key; /* owned */
     const struct algorithm *algorithm;
+    uint8_t point[POINT_MAX]; /* of an EC key: a type byte, then both coordinates in full size */
 };
 
 static const struct algorithm *rsa_algorithm(const char *name) {
@@ -73,6 +73,22 @@ static bool decode_number(const char *text, uint8_t *out, size_t max, size_t *re
     return true;
 }
 
+/* Writes exactly `size` bytes. RFC 7518 demands that size in the text too. But the AWS CLI drops
+ * leading zeros, and some Java programs add one as a sign. */
+static bool decode_coordinate(const char *text, uint8_t *out, size_t size) {
+    uint8_t bytes[COORDINATE_MAX + 1];
+    size_t len;
+
+    if (!decode_number(text, bytes, size + 1, &len) || (len > size && bytes[0] != 0)) {
+        return false;
+    }
+    const size_t kept = len > size ? size : len;
+
+    memset(out, 0, size - kept);
+    memcpy(out + size - kept, bytes + len - kept, kept);
+    return true;
+}
+
 /* --- keys --- */
 
 /* Of parameters (taken). NULL: OpenSSL makes no key of them. */
@@ -102,7 +118,7 @@ static enum errc key_new(EVP_PKEY *pkey, const struct algorithm *algorithm, stru
         EVP_PKEY_free(pkey);
         return ERR_NO_MEMORY;
     }
-    *key = (struct jwt_key){pkey, algorithm};
+    *key = (struct jwt_key){.key = pkey, .algorithm = algorithm};
     *ret = key;
     return OK;
 }
@@ -163,13 +179,17 @@ enum errc jwt_key_ec(const char *curve, const char *x, const char *y, struct jwt
     const struct algorithm *algorithm = curve_algorithm(curve);
     uint8_t point[POINT_MAX] = {POINT_CONVERSION_UNCOMPRESSED};
     size_t size = algorithm != NULL ? algorithm->coordinate : 0;
-    size_t x_len, y_len;
 
-    if (algorithm == NULL || !decode_number(x, point + 1, size, &x_len) || x_len != size ||
-        !decode_number(y, point + 1 + size, size, &y_len) || y_len != size) {
+    if (algorithm == NULL || !decode_coordinate(x, point + 1, size) ||
+        !decode_coordinate(y, point + 1 + size, size)) {
         return ERR_CRYPTO;
     }
-    return key_new(key_of("EC", ec_params(algorithm, point)), algorithm, ret);
+    const enum errc code = key_new(key_of("EC", ec_params(algorithm, point)), algorithm, ret);
+
+    if (code == OK) {
+        memcpy((*ret)->point, point, sizeof(point));
+    }
+    return code;
 }
 
 void jwt_key_free(struct jwt_key *key) {
@@ -181,6 +201,23 @@ void jwt_key_free(struct jwt_key *key) {
 
 const char *jwt_key_algorithm(const struct jwt_key *key) {
     return key->algorithm->name;
+}
+
+bool jwt_key_thumbprint(const struct jwt_key *key, uint8_t out[DIGEST_SIZE]) {
+    const size_t size = key->algorithm->coordinate;
+    AUTO(buf_fini) struct buf text;
+
+    buf_init(&text, THUMBPRINT_TEXT_MAX);
+    CHECK(key->algorithm->curve != NULL);
+    buf_printf(&text, "{\"crv\":\"%s\",\"kty\":\"EC\",\"x\":\"", key->algorithm->curve);
+    base64url_encode(&text, key->point + 1, size);
+    buf_append_str(&text, "\",\"y\":\"");
+    base64url_encode(&text, key->point + 1 + size, size);
+    buf_append_str(&text, "\"}");
+    if (!text.failed) {
+        digest_sha256(text.data, text.len, out);
+    }
+    return !text.failed;
 }
 
 /* --- signatures --- */

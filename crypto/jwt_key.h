@@ -6,6 +6,7 @@
 #define CRYPTO_JWT_KEY_H
 
 #include "base/errc.h"
+#include "crypto/digest.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,6 +26,9 @@ void jwt_key_free(struct jwt_key *key); /* NULL is fine */
 
 /* As a token's header names it. */
 const char *jwt_key_algorithm(const struct jwt_key *key);
+/* Computes the JWK thumbprint (RFC 7638) of an EC key. Leading zeros in the JWK's coordinates do
+ * not affect it. Returns false without memory. */
+MUSTCHECK bool jwt_key_thumbprint(const struct jwt_key *key, uint8_t out[DIGEST_SIZE]);
 MUSTCHECK bool jwt_key_signed(const struct jwt_key *key, const void *text, size_t len,
                               const uint8_t *signature, size_t signature_len);
 

@@ -4,10 +4,9 @@
 #include "crypto/jwt_key.h"
 #include "model/json_text.h"
 
-#include <stdio.h>
 #include <string.h>
 
-enum { SIGNATURE_TEXT = 86, SIGNATURE_BYTES = 64, COORDINATE_TEXT = 43 };
+enum { SIGNATURE_TEXT = 86, SIGNATURE_BYTES = 64 };
 
 static const char *text_of(const json_t *object, const char *member) {
     const char *text = json_string_value(json_object_get(object, member));
@@ -24,7 +23,7 @@ static enum errc refuse(struct err *err, const char *reason) {
 }
 
 static enum errc check_signature(const struct jwt_parts *parts, const json_t *head,
-                                 struct err *err) {
+                                 uint8_t ret_thumbprint[DIGEST_SIZE], struct err *err) {
     const json_t *jwk = json_object_get(head, "jwk");
     uint8_t signature[SIGNATURE_BYTES + 2];
     struct jwt_key *key = NULL;
@@ -35,9 +34,7 @@ static enum errc check_signature(const struct jwt_parts *parts, const json_t *he
         return refuse(err, "its header must have the typ dpop+jwt, the alg ES256 and no crit");
     }
     const enum errc code = has_text(jwk, "kty", "EC") && has_text(jwk, "crv", "P-256") &&
-                                   json_object_get(jwk, "d") == NULL &&
-                                   strlen(text_of(jwk, "x")) <= COORDINATE_TEXT &&
-                                   strlen(text_of(jwk, "y")) <= COORDINATE_TEXT
+                                   json_object_get(jwk, "d") == NULL
                                ? jwt_key_ec("P-256", text_of(jwk, "x"), text_of(jwk, "y"), &key)
                                : ERR_CRYPTO;
 
@@ -49,8 +46,12 @@ static enum errc check_signature(const struct jwt_parts *parts, const json_t *he
         parts->signature_len == SIGNATURE_TEXT &&
         base64url_decode(parts->signature, parts->signature_len, signature, &len) &&
         jwt_key_signed(key, parts->head, parts->head_len + 1 + parts->claims_len, signature, len);
+    const bool has_thumbprint = jwt_key_thumbprint(key, ret_thumbprint);
 
     jwt_key_free(key);
+    if (!has_thumbprint) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
     return is_signed ? OK : refuse(err, "its signature does not match its key");
 }
 
@@ -74,15 +75,6 @@ static enum errc check_claims(const json_t *claims, const struct dpop_target *ta
     return OK;
 }
 
-static void thumbprint(const json_t *jwk, uint8_t out[DIGEST_SIZE]) {
-    char text[64 + 2 * COORDINATE_TEXT];
-
-    (void)snprintf(text, sizeof(text),
-                   "{\"crv\":\"P-256\",\"kty\":\"EC\",\"x\":\"%s\",\"y\":\"%s\"}",
-                   text_of(jwk, "x"), text_of(jwk, "y"));
-    digest_sha256(text, strlen(text), out);
-}
-
 enum errc dpop_verify(const char *proof, size_t len, const struct dpop_target *target,
                       uint8_t ret_thumbprint[DIGEST_SIZE], struct err *err) {
     AUTO(json_text_release) json_t *head = NULL;
@@ -96,11 +88,7 @@ enum errc dpop_verify(const char *proof, size_t len, const struct dpop_target *t
     if (head == NULL || claims == NULL) {
         return refuse(err, "it must be a JWT of at most 2048 bytes");
     }
-    enum errc code = check_claims(claims, target, err);
+    const enum errc code = check_claims(claims, target, err);
 
-    code = code == OK ? check_signature(&parts, head, err) : code;
-    if (code == OK) {
-        thumbprint(json_object_get(head, "jwk"), ret_thumbprint);
-    }
-    return code;
+    return code == OK ? check_signature(&parts, head, ret_thumbprint, err) : code;
 }

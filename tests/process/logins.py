@@ -55,6 +55,13 @@ class DpopKey:
         numbers = self.private.public_key().public_numbers()
         self.jwk = {"kty": "EC", "crv": "P-256", "x": text64(numbers.x.to_bytes(32, "big")), "y": text64(numbers.y.to_bytes(32, "big"))}
 
+    @classmethod
+    def with_leading_zero(cls, coordinate):
+        """Returns a key whose coordinate "x" or "y" begins with a zero byte, as it does in one of 256 keys."""
+        while getattr((key := cls()).private.public_key().public_numbers(), coordinate) >> 248:
+            pass
+        return key
+
     def proof(self, endpoint, head=None, **claims):
         parts = ({"typ": "dpop+jwt", "alg": "ES256", "jwk": self.jwk, **(head or {})},
                  {"htm": "POST", "htu": f"{endpoint}/v1/token", "iat": int(time.time()), "jti": str(uuid.uuid4()), **claims})

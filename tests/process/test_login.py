@@ -19,7 +19,7 @@ from botocore.exceptions import ClientError
 from administrator import records
 from browser_tests import chromium_settings
 from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_for_lower_level
-from logins import LOCAL, LOGIN_POLICY, REMOTE, DpopKey, Login, log_in, post, send
+from logins import LOCAL, LOGIN_POLICY, REMOTE, DpopKey, Login, log_in, post, send, text64
 from npm import installed_client
 from pytest_redoubt import Redoubt
 from releases import release_binary
@@ -203,6 +203,19 @@ def test_a_refresh_token_needs_a_proof_of_its_key(place):
         assert status == 400 and "DPoP" in reply["message"], reply
     assert post(place.east, "/v1/token", {"clientId": LOCAL, "grantType": "refresh_token", "refreshToken": login.refresh_token})[0] == 400
     assert login.refresh()[0] == 200
+
+
+@pytest.mark.parametrize("coordinate", "xy")
+def test_leading_zeros_do_not_change_the_key_of_a_login(place, coordinate):
+    login = Login(place.east).approve(place.alice)
+    login.key = DpopKey.with_leading_zero(coordinate)
+    number = getattr(login.key.private.public_key().public_numbers(), coordinate)
+
+    def proof(data):
+        return login.key.proof(place.east, {"jwk": {**login.key.jwk, coordinate: text64(data)}})
+    assert login.redeem(proof=proof(number.to_bytes(31, "big")))[0] == 200
+    assert [login.refresh(proof=proof(number.to_bytes(size, "big")))[0] for size in (31, 32, 33, 34)] == [200, 200, 200, 400]
+    assert login.refresh(proof=proof(b"\1" + number.to_bytes(32, "big")))[0] == 400
 
 
 def test_a_login_follows_its_approvers_key_policies_and_user(place):

@@ -193,3 +193,32 @@ def test_each_tool_uses_and_refreshes_the_login_of_the_other(region, env, tmp_pa
     former = expire(cache)
     assert run(env, "secret", "get", "db").stdout == b"1" and expire(cache) != former
     assert b"ended on the server" in run(env, "logout").stdout
+
+
+# Python runs this at its start. The AWS CLI then draws keys until one has a leading zero, as one of 256 does.
+UNLUCKY_DRAW = """
+import pathlib
+from awscrt.crypto import EC
+
+def draw(kind, generate=EC.new_generate):
+    while len(getattr((key := generate(kind)).get_public_coords(), "{coordinate}")) == 32:
+        pass
+    pathlib.Path.home().joinpath("drawn").touch()
+    return key
+EC.new_generate = staticmethod(draw)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("coordinate", "xy")
+def test_aws_login_works_with_a_key_that_has_a_leading_zero(region, env, tmp_path, coordinate):
+    """The AWS CLI leaves the zero out when it logs in. Both tools send it when they refresh the login."""
+    env, cache = {**env, "AWS_ENDPOINT_URL": region.endpoint(REGION), "AWS_REGION": REGION}, cache_of(region, tmp_path)
+    (tmp_path / "sitecustomize.py").write_text(UNLUCKY_DRAW.format(coordinate=coordinate))
+    log_in_remotely(region, {**env, "PYTHONPATH": str(tmp_path)}, find_aws_cli(), "login")
+    assert (tmp_path / "drawn").exists()
+    former = expire(cache)
+    identity = subprocess.run([find_aws_cli(), "sts", "get-caller-identity"], env=env, capture_output=True, text=True, timeout=120)
+    assert json.loads(identity.stdout or "{}").get("Arn") == region.alice, identity.stderr
+    refreshed = expire(cache)
+    assert run(env, "secret", "get", "db").stdout == b"1" and len({former, refreshed, expire(cache)}) == 3
