@@ -39,7 +39,7 @@ static const struct algorithm {
 struct jwt_key {
     EVP_PKEY *key; /* owned */
     const struct algorithm *algorithm;
-    uint8_t point[POINT_MAX]; /* of an EC key: a type byte, then both coordinates in full size */
+    uint8_t point[POINT_MAX]; /* an EC key has a type byte here, then both coordinates in full */
 };
 
 static const struct algorithm *rsa_algorithm(const char *name) {
