@@ -28,9 +28,9 @@ static void ignore_dirty(void *arg, const char *region) {
     (void)arg, (void)region;
 }
 
-/* A member learns that an access key was deleted from a DIRECTORY_MERGE, just before it applies the
- * deletion itself. That command has no date, and may share its entry with deferred heartbeats that
- * are older. The entry's date therefore does not show that it would disable the key too early. */
+/* Returns true if the entry imports the deletion or deactivation of an access key that another
+ * region made after `at_ms`. The entry's own date cannot show this. A DIRECTORY_MERGE has no date,
+ * and may share its entry with older heartbeats, whose date the entry then has. */
 static bool merges_later_change(const struct core_entry *entry, int64_t at_ms) {
     return entry->type == CORE_COMMAND && entry_merged_ms(entry->data, entry->len) > at_ms;
 }

@@ -73,8 +73,9 @@ static bool decode_number(const char *text, uint8_t *out, size_t max, size_t *re
     return true;
 }
 
-/* Writes exactly `size` bytes. RFC 7518 demands that size in the text too. But the AWS CLI drops
- * leading zeros, and some Java programs add one as a sign. */
+/* Decodes a coordinate of an EC key into exactly `size` bytes. RFC 7518 requires a JWK to encode
+ * that many bytes, but the AWS CLI drops leading zeros, and some Java programs add a zero as a sign
+ * byte. Both forms are accepted. */
 static bool decode_coordinate(const char *text, uint8_t *out, size_t size) {
     uint8_t bytes[COORDINATE_MAX + 1];
     size_t len;

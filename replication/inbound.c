@@ -323,8 +323,8 @@ static enum errc take_identities(struct work *work, struct err *err) {
         return err_set(err, ERR_MALFORMED, "the page of the identities is malformed");
     }
     const Redoubt__DirectoryPage *page = work->directory.page;
-    /* The page's list of deleted and deactivated keys is merged before the page is applied. A
-     * region that has acknowledged a deletion therefore remembers it if the home is lost. */
+    /* Store the page's list of deleted and deactivated access keys before its other changes. If the
+     * sending region is lost after our acknowledgement, this region still knows of those keys. */
     enum errc code =
         deactivation_page_take(work->view, work->context->region, page, &work->prerequisite);
 

@@ -327,7 +327,8 @@ static void missed_cell(struct text_table *table, const json_t *row) {
     text_table_add(table, is_known ? "%" PRId64 : "?", member_int(row, "missed"));
 }
 
-/* A region that is no longer a peer cannot send its secrets back. */
+/* Returns true if a region that has promoted a secret is still a peer. `redoubt region return`
+ * works only in such a region. */
 static bool has_promoting_peer(const struct promotions *promotions) {
     const char *region;
     const json_t *value;
