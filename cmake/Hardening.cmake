@@ -1,8 +1,13 @@
 # Compiler flags that make an overflow harder to exploit. A flag is added only if the compiler supports it for this processor, and the
 # packager's own flags do not set it already.
 include(CheckCCompilerFlag)
-# Since GCC 15, an initializer clears only the first member of a union unless -fzero-init-padding-bits asks for more.
-foreach(flag -fstack-protector-strong -fcf-protection -fzero-init-padding-bits=unions)
+foreach(flag
+    -fstack-protector-strong
+    -fstack-clash-protection # a large frame touches each of its pages, and cannot jump over the guard page into other memory
+    -ftrivial-auto-var-init=zero # a forgotten initializer cannot reveal what an earlier call has left on the stack
+    -fzero-init-padding-bits=unions # since GCC 15, an initializer otherwise clears only the first member of a union
+    -fcf-protection # amd64
+    -mbranch-protection=standard) # arm64
   string(MAKE_C_IDENTIFIER "REDOUBT_HAS${flag}" has)
   check_c_compiler_flag(${flag} ${has})
   if(${has})
