@@ -3,6 +3,7 @@
 #include "backup/series.h"
 #include "base/folder.h"
 #include "base/iso_time.h"
+#include "base/shell.h"
 
 #include <string.h>
 
@@ -77,10 +78,9 @@ static enum errc refuse(struct rebuilt *rebuilt, const struct way *way, const st
     engine_close(rebuilt->engine);
     rebuilt->engine = NULL;
     (void)!folder_remove(way->options->path, &ignored);
-    return err_set(
-        err, why->code,
-        "%s. Earlier backups can restore the region up to %s. To use them, add --at \"%s\"",
-        why->message, moment, moment);
+    return err_set(err, why->code,
+                   "%s. Earlier backups can restore the region up to %s. To use them, add --at %s",
+                   why->message, moment, SHELL(moment));
 }
 
 static enum errc go_around(struct way *way, struct rebuilt *ret, const struct err *why,

@@ -1,5 +1,7 @@
 #include "base/advice.h"
 
+#include "base/shell.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -26,9 +28,7 @@ enum advice_kind advice_kind_of(const char *name) {
 
 void advice_vset(struct advice *advice, enum advice_kind kind, const char *region, const char *fmt,
                  va_list args) {
-    const size_t start = (size_t)snprintf(advice->command, sizeof(advice->command), "redoubt ");
-    const size_t room = sizeof(advice->command) - start;
-    const bool fits = (size_t)vsnprintf(advice->command + start, room, fmt, args) < room;
+    const bool fits = shell_format(advice->command, sizeof(advice->command), fmt, args);
 
     (void)snprintf(advice->region, sizeof(advice->region), "%s", region);
     advice->kind = fits ? kind : ADVICE_NONE;

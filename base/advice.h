@@ -36,7 +36,7 @@ const struct advice_row *advice_row_of(enum advice_kind kind);
 /* Returns ADVICE_NONE for an unknown name, which a later release may send. */
 enum advice_kind advice_kind_of(const char *name);
 
-/* Sets the command to "redoubt" and the formatted words, which must need no quotes. If the command
+/* Sets the command to "redoubt" and the formatted words (shell_format). If the command
  * does not fit, the kind becomes ADVICE_NONE: a part of a command could mean something else. */
 void advice_set(struct advice *advice, enum advice_kind kind, const char *region, const char *fmt,
                 ...) PRINTF_LIKE(4, 5);

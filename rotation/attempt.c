@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/shell.h"
 #include "cluster/raft/decide.h"
 #include "model/secret_id.h"
 #include "rotation/group_rules.h"
@@ -313,7 +314,7 @@ static enum errc lack_second_region(struct run *run, struct err *err) {
                    "not called, because no %s has confirmed the AWSPENDING version. Run: redoubt "
                    "failover-group show %s",
                    config->acks_majority ? "majority of the members" : "second region",
-                   config->name);
+                   SHELL(config->name));
 }
 
 static bool needs_majority(const struct run *run) {

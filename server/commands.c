@@ -1,6 +1,7 @@
 #include "server/commands.h"
 
 #include "base/print.h"
+#include "base/shell.h"
 #include "server/command/help.h"
 
 #include <stdlib.h>
@@ -292,9 +293,9 @@ static int refuse_typo(const struct command_family *family, const char *word, ch
     best = best != NULL ? best : suggest(family, word);
     print(stderr, "redoubt: there is no command '%s%s%s'. ", first, space, word);
     if (best != NULL) {
-        print(stderr, "Did you mean `redoubt %s`?\n", best);
+        print(stderr, "Did you mean `redoubt %s`?\n", SHELL_QUOTED(best));
     } else {
-        print(stderr, "See `redoubt %s%s--help`\n", first, space);
+        print(stderr, "See `redoubt %s%s--help`\n", SHELL_QUOTED(first), SHELL_QUOTED(space));
     }
     return EXIT_WRONG_USAGE;
 }

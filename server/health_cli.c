@@ -2,6 +2,7 @@
 #include "api/serving/health.h"
 #include "api/status/node_report.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "net/http_call.h"
 #include "server/command/command.h"
@@ -86,7 +87,7 @@ static enum errc conclude(struct cli *cli, enum errc code, const char *test_endp
     if (code != OK) {
         out_text(cli, "reason", err->message);
     } else if (!cli->is_json && test_endpoint != NULL) {
-        print(stdout, "%s: redoubt dev --test at %s\n", state, test_endpoint);
+        print(stdout, "%s: redoubt dev --test at %s\n", state, SHELL(test_endpoint));
     } else if (!cli->is_json) {
         print(stdout, "%s\n", state);
     }

@@ -1,5 +1,6 @@
 /* `redoubt manual`: the man pages and the Markdown reference of the commands. */
 #include "base/iso_time.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "server/command/help.h"
 #include "server/commands.h"
@@ -189,7 +190,8 @@ static void put_markdown_command(struct buf *out, const struct command *command)
 
     (void)help_synopsis(command, synopsis);
     buf_printf(out, "\n### redoubt %s\n\n    redoubt %s%s%s\n\n%s.\n", command->words,
-               command->words, synopsis[0] != '\0' ? " " : "", synopsis, command->summary);
+               command->words, synopsis[0] != '\0' ? " " : "", SHELL_QUOTED(synopsis),
+               command->summary);
     if (command->description != NULL) {
         buf_printf(out, "%s\n", command->description);
     }

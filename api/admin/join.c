@@ -4,6 +4,7 @@
 #include "api/status/node_report.h"
 #include "base/crashpoint.h"
 #include "base/node_id.h"
+#include "base/shell.h"
 #include "base/wipe.h"
 #include "cluster/raft/transport/member.h"
 #include "crypto/digest.h"
@@ -243,7 +244,7 @@ static enum errc check_joiner(struct task *task, const Redoubt__JoinToken *token
                        "the machine that has the authority's key, run `redoubt region cert --node "
                        "%016" PRIx64 " --region %s ...`. Install the certificate on the new node, "
                        "and join again.",
-                       id, task->service->region);
+                       id, SHELL(task->service->region));
     }
     if (member != NULL &&
         (member->is_voter || strcmp(member->address, in->address) != 0 || token->used_by != id)) {

@@ -2,6 +2,7 @@
 #include "api/admin/kept_secrets.h"
 #include "api/service_event.h"
 #include "base/node_id.h"
+#include "base/shell.h"
 #include "model/secret_id.h"
 #include "state/commands/state.h"
 
@@ -154,7 +155,7 @@ static enum errc discard_overwritten(struct task *task) {
             ? err_set(task->err, ERR_INVALID_REQUEST,
                       "%s is the id of a failover group's conflict. To discard it: redoubt "
                       "failover-group conflicts --discard %s",
-                      in->id, in->id)
+                      in->id, SHELL(in->id))
             : load_row(task);
 
     command.has_id = command.has_now_ms = command.has_is_early = command.is_early = true;

@@ -6,6 +6,7 @@
 #include "api/restore/undo/item_commands.h"
 #include "api/shared_settings.h"
 #include "base/log.h"
+#include "base/shell.h"
 #include "crypto/tls/tls.h"
 #include "model/json_text.h"
 #include "state/commands/state.h"
@@ -209,7 +210,7 @@ static enum errc check_settings(struct task *task, Redoubt__DirectoryEntry *next
 
             code = err_set(task->err, ERR_INVALID_PARAMETER,
                            "A setting cannot be restored, so add --except settings/%s. %s",
-                           settings->scope, why.message);
+                           SHELL(settings->scope), why.message);
         }
     }
     if (task->service->peer_ca != NULL &&

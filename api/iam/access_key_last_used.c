@@ -3,6 +3,7 @@
 #include "api/access/used_keys.h"
 #include "api/iam/iam_resources.h"
 #include "base/iso_time.h"
+#include "base/shell.h"
 #include "base/shifted_world.h"
 #include "replication/key_use_page.h"
 
@@ -84,7 +85,7 @@ static enum errc refuse_unheard(struct op_context *context, const char *key_id, 
                    "again later. If the region is lost for good, run: redoubt region remove %s",
                    key_id, region, LEVEL_OF_ACCESS_KEY_USES,
                    known->date.present ? "The latest known use was at " : "No use is known so far",
-                   date, region);
+                   date, SHELL(region));
 }
 
 static enum errc check_all_heard(struct op_context *context, const char *id, int64_t created_ms,

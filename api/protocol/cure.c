@@ -1,5 +1,6 @@
 #include "api/protocol/cure.h"
 
+#include "base/shell.h"
 #include "model/secret_id.h"
 
 #include <stdio.h>
@@ -49,9 +50,7 @@ struct cure_step *cure_add(struct cure *cure, enum cure_act act) {
 }
 
 void cure_set_command(struct cure_step *step, const char *fmt, va_list args) {
-    const size_t start = (size_t)snprintf(step->command, sizeof(step->command), "redoubt ");
-
-    (void)vsnprintf(step->command + start, sizeof(step->command) - start, fmt, args);
+    (void)!shell_format(step->command, sizeof(step->command), fmt, args);
     for (const char *at = fmt; *at != '\0'; at += strspn(at, " =:")) {
         const size_t len = strcspn(at, " =:"), used = strlen(step->blanks);
 
@@ -130,7 +129,9 @@ void cure_read_advice(const json_t *refusal, struct advice *ret) {
 
     ret->kind = ADVICE_NONE;
     if (kind != NULL && region != NULL && region_name_is_valid(region) && command != NULL &&
-        strncmp(command, program, strlen(program)) == 0) {
-        advice_set(ret, advice_kind_of(kind), region, "%s", command + strlen(program));
+        strncmp(command, program, strlen(program)) == 0 && strlen(command) < sizeof(ret->command)) {
+        ret->kind = advice_kind_of(kind);
+        COPY(ret->region, region);
+        COPY(ret->command, command);
     }
 }

@@ -44,7 +44,7 @@ struct cure_step {
     char region[LIMIT_REGION_NAME + 1];
     uint64_t node;
     char peer[LIMIT_REGION_NAME + 1]; /* the other end of a connection */
-    char command[CURE_COMMAND];       /* its words have single spaces between them, and no quotes */
+    char command[CURE_COMMAND];       /* shell_format writes it */
     char blanks[2 * CURE_WORD];       /* the words of the command that the operator must fill in */
     uint64_t seconds;                 /* the length of a wait, if it is known */
     char text[CURE_TEXT];             /* a sentence; with a command, the words before the colon */

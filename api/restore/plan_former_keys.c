@@ -1,5 +1,6 @@
 /* Keeps a restored version under the KMS key that it had, if its secret named another key. */
 #include "api/restore/plan.h"
+#include "base/shell.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/former_keys.h"
@@ -66,7 +67,7 @@ bool plan_find_former_key(struct plan *plan, const Redoubt__Version *version, co
                          "Versions under the former KMS key %.200s are not restored, because not "
                          "every member has that key. Add or map it with `redoubt failover-group "
                          "update %s`, and restore the secret again.",
-                         former->name, plan->group.group->config->name);
+                         former->name, SHELL(plan->group.group->config->name));
         return false;
     }
     if (*ret == NULL) {

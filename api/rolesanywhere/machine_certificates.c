@@ -6,6 +6,7 @@
  * separately, so that the list of machines can show it. */
 #include "api/rolesanywhere/machine_trust.h"
 #include "base/iso_time.h"
+#include "base/shell.h"
 #include "base/text.h"
 #include "crypto/pki/pki_issue.h"
 #include "crypto/tls/tls_authorities.h"
@@ -129,7 +130,7 @@ static enum errc check_invitation(struct op_context *context, const struct in *i
         return err_set(context->err, ERR_ACCESS_DENIED,
                        "The invitation was already used at %s. If that was not you, run `redoubt "
                        "machine revoke %s` at once.",
-                       when, machine->name);
+                       when, SHELL(machine->name));
     }
     iso_time(machine->invitation_ends_ms, when);
     return has_expired

@@ -4,6 +4,7 @@
 #include "api/routing/request_groups.h"
 #include "base/mark.h"
 #include "base/metrics.h"
+#include "base/shell.h"
 #include "state/commands/link_message.h"
 #include "storage/groups/group_vouch.h"
 
@@ -235,7 +236,7 @@ static enum errc explain_change(struct request *request, const struct dependency
                    "The outcome of the request is not known: %s has applied the change, but no "
                    "majority of failover group %s has confirmed it in time. Check the members with "
                    "`redoubt failover-group show %s`, and %s.",
-                   here, group, group, retry);
+                   here, group, SHELL(group), retry);
 }
 
 static enum errc explain_read(struct request *request, const char *group, const char *cause,

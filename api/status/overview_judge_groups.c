@@ -2,6 +2,7 @@
  * knows it best (overview_group_source). Conflicts are reported in every region that has some. */
 #include "api/status/overview_judge.h"
 #include "base/print.h"
+#include "base/shell.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -232,7 +233,7 @@ static void judge_member(struct judge *judge, const struct group_summary *group,
                   "Remove the causes, or delete those secrets. If %s has lost a KMS key, create "
                   "another one there with the same alias and policy, and confirm it with `redoubt "
                   "failover-group update %s --map-key REGION=ALIAS,...`, which lists every member.",
-                  member->region, group->name);
+                  member->region, SHELL(group->name));
     }
 }
 

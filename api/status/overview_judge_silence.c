@@ -1,6 +1,7 @@
 /* Reports a region that did not return its status, and says how to go on if it is lost. The cure
  * depends only on the present state, so it continues where an interrupted cure has stopped. */
 #include "api/status/overview_judge.h"
+#include "base/shell.h"
 
 #include <string.h>
 
@@ -101,7 +102,7 @@ static void advise_protect(struct judge *judge, const char *at) {
 
         if (region != judge->region && !region->answers && !region->is_running &&
             strlen(others) + strlen(region->region) <= room) {
-            judge_append(others, " --without %s", region->region);
+            judge_append(others, " --without %s", SHELL(region->region));
         }
     }
     RUN(judge, IN(at), IF_LOST(judge), "protect%s --without %s", others, judge->region->region);

@@ -1,6 +1,7 @@
 #include "server/app/app_settings.h"
 
 #include "base/folder.h"
+#include "base/shell.h"
 #include "crypto/tls/tls_verify.h"
 #include "model/secret_id.h"
 #include "net/aws/credential_chain.h"
@@ -156,7 +157,7 @@ static enum errc add_machine(const struct app_options *options, struct app_setti
                            "no server is set, and AWS's settings name an identity. To act as that "
                            "identity, use --endpoint URL. To act as root on this node, use "
                            "--config %s",
-                           default_config());
+                           SHELL(default_config()));
         }
         return machine_is_enrolled(folder)
                    ? err_set(err, ERR_INVALID_PARAMETER, "%s", why.message)

@@ -1,5 +1,6 @@
 #include "server/app/run_program.h"
 
+#include "base/shell.h"
 #include "server/app/run_plan.h"
 
 #include <errno.h>
@@ -117,7 +118,7 @@ enum errc run_user_find(const char *text, struct run_user *ret, struct err *err)
     if (account == NULL && group == NULL) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "the user %s has no account, so its group is unknown. Use --user %s:GROUP",
-                       name, name);
+                       name, SHELL(name));
     }
     ret->uid = account != NULL ? account->pw_uid : ret->uid;
     if (!set_user_variables(ret, account != NULL ? account->pw_name : name,

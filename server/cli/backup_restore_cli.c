@@ -5,6 +5,7 @@
 #include "base/iso_time.h"
 #include "base/locked.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "cluster/raft/bootstrap.h"
 #include "crypto/root_key/root_source.h"
 #include "replication/groups/doubt.h"
@@ -361,8 +362,8 @@ static void print_next_steps(const struct restore *restore, const char *config_p
         "   If a majority starts with its old stores, the region returns to their data.\n"
         "4. Check other regions for later changes: redoubt region rejoin --config %s\n"
         "5. Find secrets that survive only as replicas: redoubt region diff %s OTHER --config %s\n",
-        age_text(age, age_ms > 0 ? age_ms : 0), restore->node.id, config_path,
-        restore->node.config->region, config_path);
+        age_text(age, age_ms > 0 ? age_ms : 0), restore->node.id, SHELL(config_path),
+        SHELL(restore->node.config->region), SHELL(config_path));
 }
 
 #define SELF struct restore

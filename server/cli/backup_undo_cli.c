@@ -1,6 +1,7 @@
 /* `redoubt backup undo`: shows what has changed since a point in time, and takes it back. */
 #include "base/iso_time.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "server/cli/client_env.h"
 #include "server/cli/secrets_sink.h"
 #include "server/cli/typed.h"
@@ -119,11 +120,7 @@ static enum errc get_consent(const struct cli *cli, struct err *err) {
 
 static void print_words(const char *before, char *const *words, size_t n) {
     for (size_t i = 0; i < n; i++) {
-        AUTO(buf_fini) struct buf word;
-
-        buf_init(&word, 4 * strlen(words[i]) + sizeof("''"));
-        shell_word_write(&word, words[i], strlen(words[i]));
-        print(stdout, " %s%.*s", before, (int)word.len, (const char *)word.data);
+        print(stdout, " %s%s", before, SHELL(words[i]));
     }
 }
 
@@ -141,7 +138,7 @@ static void print_way_back(struct cli *cli, const struct undo *undo) {
     print_words("", choice->words, choice->n_words);
     print_words("--except ", choice->exceptions, choice->n_exceptions);
     print(stdout, "%s%s --at %s --remove restored\n", choice->account != NULL ? " --account " : "",
-          choice->account != NULL ? choice->account : "", time);
+          choice->account != NULL ? SHELL(choice->account) : "", SHELL(time));
 }
 
 static enum errc apply(struct cli *cli, struct undo *undo, size_t n_changes, struct err *err) {

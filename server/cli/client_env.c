@@ -1,6 +1,7 @@
 #include "server/cli/client_env.h"
 
 #include "base/print.h"
+#include "base/shell.h"
 #include "server/cli/client_bundle.h"
 #include "server/command/members.h"
 #include "server/command/node_url.h"
@@ -19,71 +20,37 @@
 const char *const client_services[CLIENT_SERVICES] = {"secrets_manager", "sts", "kms", "iam",
                                                       "signin"};
 
-static bool is_plain(const char *text, size_t len) {
-    for (size_t i = 0; i < len; i++) {
-        if (!isalnum((unsigned char)text[i]) && strchr("-_./:@+=,", text[i]) == NULL) {
-            return false;
-        }
-    }
-    return len > 0;
-}
-
-static void write_quoted(struct buf *out, const char *text, size_t len) {
-    buf_append_u8(out, '\'');
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] == '\'') {
-            buf_append_str(out, "'\\''");
-        } else {
-            buf_append_u8(out, (uint8_t)text[i]);
-        }
-    }
-    buf_append_u8(out, '\'');
-}
-
-void shell_word_write(struct buf *out, const char *text, size_t len) {
-    if (is_plain(text, len)) {
-        buf_append(out, text, len);
-    } else {
-        write_quoted(out, text, len);
-    }
-}
-
-static void export_secret(struct buf *out, const char *name, const struct secret *value) {
-    buf_printf(out, "export %s=", name);
-    shell_word_write(out, (const char *)value->data, value->len);
-    buf_append_u8(out, '\n');
-}
-
-static void export_path(struct buf *out, const char *name, const char *path) {
-    buf_printf(out, "export %s=", name);
-    write_quoted(out, path, strlen(path));
-    buf_append_u8(out, '\n');
-}
-
-void client_env_export(struct buf *out, const char *begin, const char *name, const char *value) {
-    buf_printf(out, "export %s", begin);
+/* The variable's name is `begin` followed by `name` in upper case. */
+static void export_bytes(struct buf *out, const char *begin, const char *name, const void *value,
+                         size_t len) {
+    buf_append_str(out, "export ");
+    buf_append_str(out, begin);
     for (; *name != '\0'; name++) {
         buf_append_u8(out, *name == '-' ? '_' : (uint8_t)toupper((unsigned char)*name));
     }
     buf_append_u8(out, '=');
-    shell_word_write(out, value, strlen(value));
+    shell_word_write(out, value, len);
     buf_append_u8(out, '\n');
+}
+
+void client_env_export(struct buf *out, const char *begin, const char *name, const char *value) {
+    export_bytes(out, begin, name, value, strlen(value));
 }
 
 void client_env_write(struct buf *out, const struct client_env *env) {
     buf_printf(out, "unset " IN_THE_WAY "%s%s%s\n", env->token == NULL ? " AWS_SESSION_TOKEN" : "",
                env->also_unset != NULL ? " " : "", env->also_unset != NULL ? env->also_unset : "");
     client_env_export(out, "AWS_ACCESS_KEY_ID", "", env->key_id);
-    export_secret(out, "AWS_SECRET_ACCESS_KEY", env->key);
+    export_bytes(out, "AWS_SECRET_ACCESS_KEY", "", env->key->data, env->key->len);
     if (env->token != NULL) {
-        export_secret(out, "AWS_SESSION_TOKEN", env->token);
+        export_bytes(out, "AWS_SESSION_TOKEN", "", env->token->data, env->token->len);
     }
     /* The AWS CLI and boto3 read AWS_DEFAULT_REGION. The JavaScript and Go SDKs read AWS_REGION. */
     client_env_export(out, "AWS_DEFAULT_REGION", "", env->region);
     client_env_export(out, "AWS_REGION", "", env->region);
     if (env->ca != NULL) {
-        export_path(out, "AWS_CA_BUNDLE", env->ca);
-        export_path(out, "NODE_EXTRA_CA_CERTS", env->ca);
+        client_env_export(out, "AWS_CA_BUNDLE", "", env->ca);
+        client_env_export(out, "NODE_EXTRA_CA_CERTS", "", env->ca);
     }
     client_env_export(out, "AWS_ENDPOINT_URL", "", env->url);
     for (size_t i = 0; i < CLIENT_SERVICES; i++) {

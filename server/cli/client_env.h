@@ -28,8 +28,6 @@ struct client_env {
 void client_env_write(struct buf *out, const struct client_env *env);
 /* The variable's name is `begin` followed by `name` in upper case: us-east-1 becomes US_EAST_1. */
 void client_env_export(struct buf *out, const char *begin, const char *name, const char *value);
-/* Writes the text as one shell word, quoted if necessary. */
-void shell_word_write(struct buf *out, const char *text, size_t len);
 
 /* Finds the URL and the authorities for clients of the node whose configuration `server` has. The
  * URL is the public one. With `prefers_node`, it is the node's own if its certificate allows that.

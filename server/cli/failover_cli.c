@@ -3,6 +3,7 @@
  * wins, because only the operator knows which region the clients use. */
 #include "base/iso_time.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "replication/failover_report.h"
 #include "server/command/command.h"
 #include "server/command/progress.h"
@@ -64,7 +65,7 @@ static const struct decision return_decision = {
     .operation = "ReturnSecrets",
     .takes_force = true,
     .verb = "Replicating",
-    .sentence = " to {region}. To follow progress: redoubt region return {region}"};
+    .sentence = " to {region}. To follow progress: redoubt region return {$region}"};
 
 struct batch {
     const struct decision *decision;
@@ -189,7 +190,7 @@ static enum errc print_groups(struct cli *cli, struct pager *pager, json_t *page
         print(stderr,
               "%s catches up by itself in these failover groups: %s.\nTo make it their primary: "
               "redoubt switchover --to %s\n",
-              region, member_text(page, "groups"), region);
+              region, member_text(page, "groups"), SHELL(region));
     }
     return OK;
 }
@@ -375,7 +376,7 @@ static void print_choices(struct cli *cli, const struct promotions *promotions) 
               n_regions == 1 && !promotions->may_omit_regions
                   ? json_object_iter_key(json_object_iter(promotions->regions))
                   : "the region that your clients use",
-              own);
+              SHELL(own));
     }
     print(stdout,
           "  Delete it in %s, with a recovery window of 30 days:\n"
@@ -397,7 +398,7 @@ static void print_choices(struct cli *cli, const struct promotions *promotions) 
                      "\nThe list may be incomplete: below level 8, {here} records only one of the "
                      "regions that promoted a secret.\nYour clients may use another region, which "
                      "may have missed more changes.\nTo list what a region has promoted, run in "
-                     "that region: redoubt region return {here}",
+                     "that region: redoubt region return {$here}",
                      NULL);
     }
     if (promotions->has_replicas) {
@@ -424,7 +425,7 @@ static void print_change_choices(const char *own, uint64_t n) {
           "  Keep the removal:\n"
           "      aws secretsmanager remove-regions-from-replication --region %s --secret-id NAME "
           "--remove-replica-regions REGION\n",
-          count_text(many, n, "replica was", "replicas were"), own, own, own);
+          count_text(many, n, "replica was", "replicas were"), own, own, SHELL(own));
 }
 
 static enum errc list_conflicts(struct cli *cli, const json_t *peers, bool is_partial,
@@ -548,7 +549,7 @@ static enum errc list_promoted(struct cli *cli, struct err *err) {
                      ? "No secret in {here} was promoted from {region}."
                      : "\nThese secrets were promoted from {region}. To replace the secrets in "
                        "{region} with replicas of them:\n\n"
-                       "    redoubt region return {region} (--overwrite NAME,... | --all)\n\n"
+                       "    redoubt region return {$region} (--overwrite NAME,... | --all)\n\n"
                        "--all includes the secrets that were kept in {region} with `redoubt region "
                        "rejoin --keep`.",
                  NULL);

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "crypto/digest.h"
 #include "model/json_guard.h"
 #include "model/secret_id.h"
@@ -135,10 +136,11 @@ static void print_undo(struct cli *cli, FILE *notes, struct grant grant, const j
         print(notes, "\n");
         return;
     }
-    print(notes, "To undo it: redoubt access %s --secret '%s' --%c%s %s%s%s%s\n",
-          former != NULL ? "grant" : "revoke", secret, tolower((unsigned char)grant.holder[0]),
-          grant.holder + 1, grant.name, wrote ? " --write" : "", has_account ? " --account " : "",
-          has_account ? grant.account : "");
+    print(notes, "To undo it: redoubt access %s --secret %s --%c%s %s%s%s%s\n",
+          former != NULL ? "grant" : "revoke", SHELL(secret),
+          tolower((unsigned char)grant.holder[0]), SHELL(grant.holder + 1), SHELL(grant.name),
+          wrote ? " --write" : "", has_account ? " --account " : "",
+          has_account ? SHELL(grant.account) : "");
 }
 
 enum errc grant_give(struct cli *cli, const char *account, const char *holder, const char *name,
@@ -217,8 +219,9 @@ static enum errc run_revoke(struct cli *cli, struct err *err) {
     return code == ERR_RESOURCE_NOT_FOUND
                ? err_set(err, code,
                          "nothing was revoked, because no command has granted '%.600s' to %.128s "
-                         "in the account %s. To see the policies: redoubt %c%s show %.128s",
-                         secret, name, account, tolower((unsigned char)holder[0]), holder + 1, name)
+                         "in the account %s. To see the policies: redoubt %c%s show %s",
+                         secret, name, account, tolower((unsigned char)holder[0]),
+                         SHELL(holder + 1), SHELL_OPERAND(name))
                : code;
 }
 

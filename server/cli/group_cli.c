@@ -1,5 +1,6 @@
 /* `redoubt failover-group`: creates, changes and deletes failover groups. */
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "server/cli/group_plan.h"
 #include "server/cli/group_show.h"
@@ -86,7 +87,7 @@ static enum errc await_first_copy(struct cli *cli, struct err *err) {
                            "the change is saved, but the first copy %s. The regions keep trying. "
                            "To follow them: redoubt failover-group show %s",
                            has_failed ? "has failures" : "makes no progress",
-                           arg_text(cli, "name"));
+                           SHELL(arg_text(cli, "name")));
         }
     }
 }
@@ -237,7 +238,7 @@ static void report_name_readers(struct cli *cli, json_t *answer) {
         return;
     }
     print(stdout, "To end that access: redoubt failover-group update %s --drop-name %s\n",
-          arg_text(cli, "name"), name);
+          SHELL(arg_text(cli, "name")), SHELL(name));
 }
 
 /* The dry run comes first in any case, because only its answer lists all obstacles. */
@@ -380,7 +381,7 @@ static void print_update(struct cli *cli, json_t *answer) {
         json_is_false(member_get(answer, "keeps_names"))) {
         cli_sentence(cli,
                      "Clients can no longer sign for {remove_region}. To allow that again: redoubt "
-                     "failover-group update {group} --keep-name {remove_region}",
+                     "failover-group update {$group} --keep-name {$remove_region}",
                      answer);
     }
     if (has_options(cli)) {

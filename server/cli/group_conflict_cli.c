@@ -180,7 +180,7 @@ static enum errc run_conflicts(struct cli *cli, struct err *err) {
         cli_sentence(cli,
                      is_restore ? "The kept value of {name} is now its AWSCURRENT value. {region} "
                                   "keeps the conflict until you run: redoubt failover-group "
-                                  "conflicts --discard {id}"
+                                  "conflicts --discard {$id}"
                                 : "Discarded the conflict of {name} in {region}.",
                      row);
     }

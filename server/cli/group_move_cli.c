@@ -2,6 +2,7 @@
 #include "base/limits.h"
 #include "base/pause.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "server/command/command.h"
 #include "server/command/progress.h"
@@ -50,7 +51,7 @@ static enum errc await_move(struct cli *cli, const struct moves *moves, json_t *
                            "The group %s has not reached %s yet. The move goes on by itself. See: "
                            "redoubt failover-group show %s",
                            member_text(request, "group"), member_text(request, "region"),
-                           member_text(request, "group"));
+                           SHELL(member_text(request, "group")));
             break;
         }
         progress_show("seconds of waiting for the new primary", waited_ms / 1000, 0);

@@ -2,6 +2,7 @@
 
 #include "base/pause.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "server/cli/client_env.h"
 #include "storage/groups/groups.h"
@@ -394,15 +395,21 @@ void group_plan_change(json_t *plan, const char *name, const json_t *present,
 
 /* --- running --- */
 
-void group_plan_print(FILE *out, const json_t *step) {
-    AUTO(buf_fini) struct buf line;
-
-    buf_init(&line, LINE_MAX_BYTES);
+const char *group_plan_command(struct buf *line, const json_t *step) {
+    buf_init(line, LINE_MAX_BYTES);
+    buf_append_str(line, "redoubt");
     for (size_t i = 0; i < json_array_size(step); i++) {
-        buf_append_u8(&line, ' ');
-        shell_word_write(&line, text_at(step, i), strlen(text_at(step, i)));
+        buf_append_u8(line, ' ');
+        shell_word_write(line, text_at(step, i), strlen(text_at(step, i)));
     }
-    print(out, "  redoubt%.*s\n", line.failed ? 0 : (int)line.len, (const char *)line.data);
+    buf_append_u8(line, '\0');
+    return line->failed ? "redoubt" : (const char *)line->data;
+}
+
+void group_plan_print(FILE *out, const json_t *step) {
+    AUTO(buf_fini) struct buf line = {};
+
+    print(out, "  %s\n", group_plan_command(&line, step));
 }
 
 static const struct command *command_of(const json_t *step) {

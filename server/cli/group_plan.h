@@ -32,6 +32,8 @@ void texts_add_missing(json_t *texts, const json_t *others);
 json_t *texts_split(const char *text, const char *separators);
 json_t *texts_join(const json_t *texts, const char *separator);
 
+/* Returns a step as a command line. Initializes `line`, which owns the text. */
+const char *group_plan_command(struct buf *line, const json_t *step);
 /* Prints a step as a command line, with an indentation. */
 void group_plan_print(FILE *out, const json_t *step);
 /* Checks a step's arguments as its command would, without calling a server. */

@@ -178,13 +178,14 @@ static enum errc run_token(struct cli *cli, struct err *err) {
         out_json(cli, response);
         return OK;
     }
-    cli_sentence(cli,
-                 "token        {token}\n"
-                 "authority    {ca_sha256} (sha256)\n\n"
-                 "On the new node, with the token in a file or on standard input:\n"
-                 "redoubt node join --config FILE --token-file - --ca-sha256 {ca_sha256} --address "
-                 "{address}",
-                 response);
+    cli_sentence(
+        cli,
+        "token        {token}\n"
+        "authority    {ca_sha256} (sha256)\n\n"
+        "On the new node, with the token in a file or on standard input:\n"
+        "redoubt node join --config FILE --token-file - --ca-sha256 {$ca_sha256} --address "
+        "{$address}",
+        response);
     return OK;
 }
 
@@ -224,7 +225,7 @@ const struct command node_commands[] = {
      .example = "5f3a9c0e7b1d2468",
      .operation = "RemoveNode",
      .success = "Node {id} is no longer a member. Stop its server, and never start it again with "
-                "its present data. If it is in other hands: redoubt rekey stolen {id}"},
+                "its present data. If it is in other hands: redoubt rekey stolen {$id}"},
     {.words = "node transfer",
      .summary = "Transfer the leadership to another node",
      .args = ARGS(NODE("The new leader (default: the leader chooses)", IS_OPTIONAL), OPT_SERVER,

@@ -2,6 +2,7 @@
 #include "base/iso_time.h"
 #include "base/limits.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "server/command/command.h"
 
@@ -170,7 +171,7 @@ static void print_outcome(struct cli *cli, const json_t *first, uint64_t n) {
     cli_sentence(cli,
                  member_bool(first, "is_aws")
                      ? "{region} keeps its secrets. To turn them into replicas: redoubt region "
-                       "return {region}"
+                       "return {$region}"
                      : "When {region} is back, run in that region: redoubt region rejoin",
                  NULL);
 }
@@ -182,7 +183,7 @@ static void print_groups(struct cli *cli, const json_t *first, uint64_t n_groupe
         print(stderr,
               "This command does not move the failover groups whose primary is %s: %s.\nTo move "
               "them: redoubt failover --to %s\n",
-              arg_text(cli, "region"), member_text(first, "groups"), cli->server.region);
+              arg_text(cli, "region"), member_text(first, "groups"), SHELL(cli->server.region));
     }
     if (n_grouped > 0) {
         print(stderr,

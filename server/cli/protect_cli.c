@@ -2,6 +2,7 @@
  * strongest options that the deployment allows (docs/production.md). */
 #include "base/bytes.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "server/cli/default_account.h"
@@ -157,7 +158,7 @@ static enum errc refuse_gains(const struct cli *cli, const struct protection *se
 
     buf_init(&options, ADVICE_COMMAND - sizeof("redoubt protect --grant-access ") - CONSENT_TEXT);
     for (size_t i = 0; i < n; i++) {
-        buf_printf(&options, " --without %s", left_out[i]);
+        buf_printf(&options, " --without %s", SHELL(left_out[i]));
     }
     buf_printf(&options, "%s%s%s%c", arg_on(cli, "existing-keys") ? "" : " --existing-keys no",
                arg_given(cli, "account") ? " --account " : "",
@@ -197,7 +198,7 @@ static void finish_dry_run(struct cli *cli, const struct protection *self, const
 
     cli->status = EXIT_FINDINGS;
     if (json_array_size(self->gains) > 0 && !cli->is_json) {
-        print(stdout, "To accept that access, add: --grant-access %s\n", consent);
+        print(stdout, "To accept that access, add: --grant-access %s\n", SHELL(consent));
     }
     if (json_array_size(self->obstacles) == 0 && !texts_have(step, "delete") &&
         !texts_have(step, "--add-all-keys")) {
@@ -216,13 +217,12 @@ static enum errc run_steps(struct cli *cli, const struct protection *self, size_
         const json_t *step = json_array_get(self->plan, i);
 
         if (group_plan_run(cli, step, false) != 0) {
-            AUTO(json_text_release) json_t *words = texts_join(step, " ");
+            AUTO(buf_fini) struct buf line = {};
 
-            return err_set(
-                err, ERR_INVALID_REQUEST,
-                "the step `redoubt %.400s` has failed. The earlier steps stay in effect. "
-                "Remove the cause, and run `redoubt protect` again",
-                json_string_value(words));
+            return err_set(err, ERR_INVALID_REQUEST,
+                           "the step `%.400s` has failed. The earlier steps stay in effect. "
+                           "Remove the cause, and run `redoubt protect` again",
+                           group_plan_command(&line, step));
         }
     }
     return OK;

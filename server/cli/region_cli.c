@@ -3,6 +3,7 @@
 
 #include "api/listeners/peer_listener.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "cluster/raft/join_client.h"
 #include "cluster/raft/transport/member.h"
 #include "crypto/tls/tls.h"
@@ -150,20 +151,20 @@ static void print_reverse_command(struct cli *cli) {
     size_t i;
 
     cli_sentence(cli, "{region} does not know {here} yet. Run on one of its nodes:", NULL);
-    print(cli_notes(cli), "redoubt region add %s --config FILE --address ", config->region);
+    print(cli_notes(cli), "redoubt region add %s --config FILE --address ", SHELL(config->region));
     const bool is_known = server_call(&cli->server, "ListNodes", NULL, &status, &ignored) == OK;
     json_array_foreach(is_known ? member_get(status, "members") : NULL, i, node) {
         struct member_address address;
         if (member_address_parse(member_text(node, "address"), &address) == OK) {
-            print(cli_notes(cli), "%s%s", comma, address.peer);
+            print(cli_notes(cli), "%s%s", comma, SHELL(address.peer));
             comma = ",";
         }
     }
     if (comma[0] == '\0') { /* a single node may have no address in the Raft configuration */
         print(cli_notes(cli), "%s",
-              config->peer_address[0] != '\0' ? config->peer_address : config->peer_listen);
+              SHELL(config->peer_address[0] != '\0' ? config->peer_address : config->peer_listen));
     }
-    print(cli_notes(cli), " --ca-sha256 %s%s\n", arg_text(cli, "ca-sha256"),
+    print(cli_notes(cli), " --ca-sha256 %s%s\n", SHELL(arg_text(cli, "ca-sha256")),
           config->is_witness ? " --witness" : "");
 }
 
@@ -335,7 +336,8 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
     out_member(cli, "read_only_replicas", json_integer((json_int_t)ties.replicas));
     cli_sentence(cli, "{region} is no longer a peer of {here}.", NULL);
     if (may_be_stolen) {
-        print(stderr, "If its machines are in other hands: redoubt rekey stolen %s\n", region);
+        print(stderr, "If its machines are in other hands: redoubt rekey stolen %s\n",
+              SHELL(region));
     }
     if (ties.links > 0) {
         print(cli_notes(cli), "The replication of %s to %s now has the status Failed.\n",
@@ -349,7 +351,7 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
         print(stderr,
               "redoubt: %s is the home of users, keys and policies, so %s no longer gets their "
               "changes. To move the home: redoubt region move-home %s --force\n",
-              region, cli->server.region, cli->server.region);
+              region, cli->server.region, SHELL(cli->server.region));
     }
     return OK;
 }
@@ -480,7 +482,7 @@ const struct command region_commands[] = {
      .args = ARGS(OPERAND_PEER, OPT_SERVER, OPT_JSON),
      .example = "eu-west-1",
      .operation = "PauseRegion",
-     .success = "Paused replication to {region}. To resume it: redoubt region resume {region}"},
+     .success = "Paused replication to {region}. To resume it: redoubt region resume {$region}"},
     {.words = "region resume",
      .summary = "Resume replication to a paused region",
      .args = ARGS(OPERAND_PEER, OPT_SERVER, OPT_JSON),

@@ -2,6 +2,7 @@
 #include "api/status/rotation_report.h"
 #include "base/iso_time.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "server/command/age_text.h"
 #include "server/command/command.h"
 
@@ -63,6 +64,27 @@ static const char *state_text(char out[STATE_TEXT], const json_t *row) {
     return out;
 }
 
+/* The AWS CLI takes a value that begins with "-" for an option, and replaces one such as
+ * "file://PATH" with the contents of that file. It takes the members of a JSON request literally.
+ */
+static void print_removal(const char *name, const char *version, FILE *out) {
+    if (name[0] != '-' && version[0] != '-' && strstr(version, "://") == NULL) {
+        print(out,
+              "    aws secretsmanager update-secret-version-stage --secret-id %s "
+              "--version-stage AWSPENDING --remove-from-version-id %s\n",
+              SHELL(name), SHELL(version));
+        return;
+    }
+    AUTO(json_text_release)
+    json_t *request =
+        MEMBERS("SecretId", name, "VersionStage", "AWSPENDING", "RemoveFromVersionId", version);
+    char text[SHELL_WORD_MAX] = "";
+
+    (void)json_dumpb(request, text, sizeof(text) - 1, JSON_COMPACT);
+    print(out, "    aws secretsmanager update-secret-version-stage --cli-input-json %s\n",
+          SHELL(text));
+}
+
 static void print_left(const json_t *row, FILE *out) {
     const char *version = member_text(row, "left_pending");
     char time[ISO_TIME];
@@ -73,16 +95,13 @@ static void print_left(const json_t *row, FILE *out) {
     print(out,
           "Version %s has the label AWSPENDING, although no rotation is running. An older release, "
           "a cancelled rotation or an API call has left the label behind. ",
-          version);
+          SHELL(version));
     if (member_int(row, "due_ms") > 0) {
         print(out, "The next scheduled rotation continues with that version at %s. ",
               time_text(time, row, "due_ms"));
     }
-    print(out,
-          "No other rotation can start while the label is there. To remove it:\n\n"
-          "    aws secretsmanager update-secret-version-stage --secret-id %s "
-          "--version-stage AWSPENDING --remove-from-version-id %s\n",
-          member_text(row, "name"), version);
+    print(out, "No other rotation can start while the label is there. To remove it:\n\n");
+    print_removal(member_text(row, "name"), version, out);
 }
 
 /* Warns about a rotation that was paused midway: it may already have set the new password. */
@@ -309,7 +328,7 @@ static enum errc run_now(struct cli *cli, struct err *err) {
                      response);
     }
     if (!cli->is_json && !arg_on(cli, "wait")) {
-        cli_sentence(cli, "To follow progress: redoubt rotation history {secret}", NULL);
+        cli_sentence(cli, "To follow progress: redoubt rotation history {$secret}", NULL);
     }
     return arg_on(cli, "wait") ? follow(cli, member_text(response, "token"), err) : OK;
 }

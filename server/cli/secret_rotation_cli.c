@@ -142,9 +142,9 @@ static enum errc run_enable(struct cli *cli, struct err *err) {
     member_set_text(cli->request, "ClientRequestToken", token);
     return change_rotation(cli, "turn on the rotation of",
                            is_now ? "Turned on the rotation of {Name}, and started the first one. "
-                                    "To follow it: redoubt rotation history {Name}"
+                                    "To follow it: redoubt rotation history {$Name}"
                                   : "Turned on the rotation of {Name}, and started a test of the "
-                                    "function. To follow it: redoubt rotation history {Name}",
+                                    "function. To follow it: redoubt rotation history {$Name}",
                            err);
 }
 

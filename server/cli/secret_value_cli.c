@@ -3,6 +3,7 @@
 
 #include "base/folder.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/text_file.h"
 #include "crypto/digest.h"
 #include "server/app/editor.h"
@@ -300,9 +301,10 @@ enum errc secret_cli_edit(struct cli *cli, struct err *err) {
     if (code != OK && editor.is_kept) {
         return err_set(err, code,
                        "%.800s. Your edit is kept in memory, in %.300s. To replace the current "
-                       "value with it, run `redoubt secret put %.500s --file` with that path. "
+                       "value with it, run `redoubt secret put --file %s %s`. "
                        "Afterwards remove the folder %.300s",
-                       why.message, editor.file, reference.id, editor.folder);
+                       why.message, editor.file, SHELL(editor.file), SHELL_OPERAND(reference.id),
+                       editor.folder);
     }
     return code == OK ? OK : err_set(err, code, "%s", why.message);
 }

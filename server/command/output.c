@@ -2,6 +2,7 @@
 
 #include "base/iso_time.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "server/command/age_text.h"
 #include "server/command/command.h"
 #include "server/command/progress.h"
@@ -109,16 +110,16 @@ FILE *cli_notes(const struct cli *cli) {
     return cli->is_json ? stderr : cli->out;
 }
 
-static void print_field(struct cli *cli, const char *name, const json_t *object) {
+static void print_field(struct cli *cli, const char *placeholder, const json_t *object) {
+    const bool is_word = placeholder[0] == '$';
+    const char *name = placeholder + (is_word ? 1 : 0);
     const json_t *source = member_get(object, name) != NULL ? object : cli->request;
-    const json_t *value = member_get(source, name);
+    const char *text = strcmp(name, "here") == 0 ? cli->server.region : member_text(source, name);
 
-    if (strcmp(name, "here") == 0) {
-        print(cli_notes(cli), "%s", cli->server.region);
-    } else if (json_is_integer(value)) {
+    if (json_is_integer(member_get(source, name))) {
         print(cli_notes(cli), "%" PRId64, member_int(source, name));
     } else {
-        print(cli_notes(cli), "%s", member_text(source, name));
+        print(cli_notes(cli), "%s", is_word ? SHELL_OPERAND(text) : text);
     }
 }
 

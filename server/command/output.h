@@ -42,7 +42,7 @@ MUSTCHECK enum errc out_page(struct cli *cli, const struct buf *page, struct err
 FILE *cli_notes(const struct cli *cli);
 /* Prints `sentence` and a newline to cli_notes(). A placeholder such as "{id}" is replaced by the
  * member "id" of `object`, or of cli->request if `object` lacks it. "{here}" is replaced by the
- * server's region. */
+ * server's region. Inside a command, "{$id}" is replaced by SHELL_OPERAND of the member. */
 void cli_sentence(struct cli *cli, const char *sentence, const json_t *object);
 
 /* A missing member or an empty string is shown as "-". A missing count or size is shown as 0. */

@@ -4,6 +4,7 @@
 
 #include "base/folder.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/wipe.h"
 #include "model/json_text.h"
 #include "server/cli/client_env.h"
@@ -118,12 +119,7 @@ static void print_console(const struct dev *dev) {
               link);
         wipe(link, sizeof(link));
     } else {
-        AUTO(buf_fini) struct buf word;
-
-        buf_init(&word, CLIENT_ENV_MAX);
-        shell_word_write(&word, path, strlen(path));
-        print(stdout, "\nFor a link to the console: redoubt console --config %.*s\n", (int)word.len,
-              word.failed ? "" : (const char *)word.data);
+        print(stdout, "\nFor a link to the console: redoubt console --config %s\n", SHELL(path));
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/crashpoint.h"
 #include "base/folder.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "crypto/key_file.h"
 #include "crypto/root_key/root_source.h"
@@ -177,7 +178,8 @@ static enum errc choose_hosts(struct dev *dev, struct err *err) {
         strcmp(dev->host, "[::1]") != 0) {
         return err_set(
             err, ERR_INVALID_PARAMETER,
-            "--tls: the certificates are for localhost, so they do not work with --bind %s", bind);
+            "--tls: the certificates are for localhost, so they do not work with --bind %s",
+            SHELL(bind));
     }
     (void)snprintf(dev->origin, sizeof(dev->origin), "%s://%s", dev->scheme, dev->api_host);
     dev->bind = bind;

@@ -11,6 +11,7 @@
  * outlast that wait, so the same command also sets the time limit for the server's shutdown. */
 #include "base/pause.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/text_file.h"
 #include "server/cli/cancelling.h"
 #include "server/command/command.h"
@@ -143,7 +144,7 @@ static bool has_turn(const struct cli *cli, struct turn *turn) {
         print(stdout,
               "This pod serves until %s is ready and current. To restart it anyway: kubectl label "
               "pod %s " LABEL_LEAVING "=true\n",
-              turn->awaited, name);
+              turn->awaited, SHELL(name));
     }
     return turn->clear_polls >= CLEAR_POLLS;
 }

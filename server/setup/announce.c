@@ -2,6 +2,7 @@
 
 #include "api/peer/introductions.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "crypto/tls/tls.h"
 #include "net/peer_regions.h"
 #include "server/cli/region_cli.h"
@@ -69,8 +70,8 @@ void announce_to_peers(const struct config *config, const json_t *peers, const j
                   "redoubt: could not announce %s to %s: %s\n"
                   "When both regions are up, run this on a node of %s:\n"
                   "  sudo redoubt region add %s --address %s --ca-sha256 %s%s\n",
-                  region, name, why.message, name, region, peer_addresses_bare(addresses),
-                  ca_sha256, option);
+                  region, name, why.message, name, SHELL(region),
+                  SHELL(peer_addresses_bare(addresses)), SHELL(ca_sha256), SHELL_QUOTED(option));
         }
     }
 }

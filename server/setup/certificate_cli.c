@@ -4,6 +4,7 @@
 #include "base/ini_file.h"
 #include "base/pause.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls_authorities.h"
@@ -262,7 +263,7 @@ static enum errc run_install(struct cli *cli, struct err *err) {
     }
     if (code == OK && !arg_on(cli, "dry-run") && install->former.chain[0] != '\0') {
         print(cli_notes(cli), "To go back: redoubt certificate install %s" FORMER " %s" FORMER "\n",
-              install->cert_path, install->key_path);
+              SHELL(install->cert_path), SHELL(install->key_path));
     }
     buf_fini(&install->next.key);
     buf_fini(&install->former.key);

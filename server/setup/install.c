@@ -3,6 +3,7 @@
 #include "api/serving/verdict.h"
 #include "base/pause.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "crypto/root_key/root_source.h"
 #include "crypto/sigv4/credentials.h"
@@ -330,7 +331,6 @@ enum errc install_start(const struct site *site, const struct setup *setup, stru
     const bool starts = starts_service(cli);
     char address[LIMIT_ADDRESS + 1];
     struct setup_address own;
-    struct buf word;
     enum errc code = own_address(setup, &own, err);
 
     code = code == OK && starts ? start_service(site, err) : code;
@@ -348,11 +348,7 @@ enum errc install_start(const struct site *site, const struct setup *setup, stru
     if (site->is_service && !starts) {
         print(cli_notes(cli), "Start it:  systemctl enable --now redoubt\n");
     } else if (!starts) {
-        buf_init(&word, CLIENT_ENV_MAX);
-        shell_word_write(&word, site->config, strlen(site->config));
-        print(cli_notes(cli), "Start it:  redoubt server --config %.*s\n", (int)word.len,
-              (const char *)word.data);
-        buf_fini(&word);
+        print(cli_notes(cli), "Start it:  redoubt server --config %s\n", SHELL(site->config));
     }
     return OK;
 }

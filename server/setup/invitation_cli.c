@@ -92,7 +92,7 @@ static enum errc run_revoke(struct cli *cli, struct err *err) {
     if (code == OK && !member_is(revoked, "kind", "node")) {
         cli_sentence(cli,
                      "{region} is still a peer. To remove it, run in each region: redoubt region "
-                     "remove {region}",
+                     "remove {$region}",
                      revoked);
     }
     return code;

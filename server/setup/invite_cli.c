@@ -5,6 +5,7 @@
 #include "api/status/overview_judge.h"
 #include "base/ini_file.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "cluster/raft/transport/member.h"
 #include "crypto/tls/tls.h"
 #include "model/secret_id.h"

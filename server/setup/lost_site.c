@@ -2,6 +2,7 @@
 
 #include "api/status/overview_judge.h"
 #include "base/print.h"
+#include "base/shell.h"
 
 #include <string.h>
 
@@ -69,7 +70,7 @@ enum errc lost_site_check(const struct overview *overview, const char *site, con
                      err, ERR_INVALID_REQUEST,
                      "%s is the home of the users, keys and policies. Move the home first: redoubt "
                      "region move-home %s --force",
-                     site, overview->region);
+                     site, SHELL(overview->region));
 }
 
 int64_t lost_site_next_generation(const json_t *row, int64_t now_ms) {
@@ -120,6 +121,6 @@ void lost_site_describe(const struct overview *overview, const char *site) {
         print(stderr,
               "To write the secrets that had their primary in %s, run in %s: redoubt region "
               "promote %s\n",
-              site, holder->region, site);
+              site, holder->region, SHELL(site));
     }
 }

@@ -2,6 +2,7 @@
 #include "base/bytes.h"
 #include "base/iso_time.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "crypto/digest.h"
 #include "crypto/tls/tls.h"
@@ -211,7 +212,7 @@ static enum errc prepare_line(struct cli *cli, const char *account, struct buf *
     if (region != NULL && prefer_region(&invitation->endpoints, region) == 0) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "no endpoint is known for the region %s. Name one with --url %s=URL", region,
-                       region);
+                       SHELL(region));
     }
     region = invitation->endpoints.all[0].region;
     region = region[0] != '\0' ? region : cli->server.region;

@@ -4,6 +4,7 @@
 #include "base/iso_time.h"
 #include "base/pause.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/text_file.h"
 #include "base/world.h"
 #include "crypto/key_file.h"
@@ -233,7 +234,7 @@ static enum errc systemctl(const char *verb, struct err *err) {
                : err_set(err, why.code,
                          "the machine is enrolled, but `systemctl %s " AGENT_SOCKET
                          " " AGENT_SERVICE "` failed: %.200s. See `journalctl -u redoubt-agent`",
-                         verb, why.message);
+                         SHELL(verb), why.message);
 }
 
 static json_t *describe(const struct enrolment *enrolment) {

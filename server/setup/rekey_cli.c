@@ -2,6 +2,7 @@
  * (docs/stolen.md). All its commands run on a node, because a thief has every access key. */
 #include "api/status/overview_judge.h"
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "crypto/tls/tls_hosts.h"
 #include "server/cli/settings_cli.h"
@@ -126,7 +127,7 @@ static enum errc shut_out_witness(struct rekey_run *run, struct err *err) {
         print(cli_notes(run->cli),
               "%sA witness has no key but its own. Replace it, on a machine with ca.key: redoubt "
               "invite %s=HOST --replace\n",
-              run->is_dry ? "Nothing was changed.\n" : "", order->stolen);
+              run->is_dry ? "Nothing was changed.\n" : "", SHELL(order->stolen));
     }
     return code;
 }

@@ -100,7 +100,7 @@ def test_a_group_gets_one_secret_and_a_key_keeps_its_own_policy(cluster, admin):
         admin(*words.split())
     api = cluster.client(EAST, **new_key(admin, "--user", "cy"))
     said = admin("access", "grant", "--secret", "team", "--group", "staff", "--write", "--account", ACCOUNT)
-    assert said.endswith(f"redoubt access revoke --secret 'team' --group staff --account {ACCOUNT}\n")
+    assert said.endswith(f"redoubt access revoke --secret team --group staff --account {ACCOUNT}\n")
     api.put_secret_value(SecretId="team", SecretString="two")
     denied(api.get_secret_value, SecretId="team/db")
 

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/iso_time.h"
+#include "base/shell.h"
 #include "crypto/digest.h"
 #include "model/json_text.h"
 #include "model/stages.h"
@@ -270,16 +271,17 @@ static void note_versions(struct reading *reading, enum version_state state, con
 
 static void refuse(struct reading *reading) {
     const struct version *const latest = reading->versions;
-    const char *const mount = reading->engine->mount;
-    const int len = (int)strlen(mount) - 1;
+    char mount[sizeof(reading->engine->mount)];
 
+    (void)snprintf(mount, sizeof(mount), "%.*s", (int)strlen(reading->engine->mount) - 1,
+                   reading->engine->mount);
     if (reading->n == 0) {
         moved_secret_refuse(reading->secret, "It has metadata in Vault, but no value yet.");
     } else if (latest->state == VERSION_DELETED) {
         moved_secret_refuse(reading->secret,
                             "Its latest version is deleted. Restore it with `vault kv undelete "
-                            "-mount=%.*s -versions=%lu %s`.",
-                            len, mount, latest->number, reading->path);
+                            "-mount=%s -versions=%lu %s`.",
+                            SHELL(mount), latest->number, SHELL_OPERAND(reading->path));
     } else if (latest->state == VERSION_DESTROYED) {
         moved_secret_refuse(reading->secret,
                             "Its latest version, %lu, is destroyed. Write a new value, or make an "

@@ -5,6 +5,7 @@
 #include "api/admin/groups/group_scope.h"
 #include "api/admin/groups/group_witnesses.h"
 #include "base/node_id.h"
+#include "base/shell.h"
 #include "model/secret_id.h"
 #include "state/commands/groups/group_valid.h"
 #include "state/commands/state.h"
@@ -184,7 +185,8 @@ static void check_key(struct member_check *check, const Redoubt__GroupMapping *n
                "Secrets in %s have versions under their former KMS key %s, and %s has no key for "
                "them. Add that key to the group with --add-key %s, or map it with --map-key "
                "%s=%s,%s=KEY.",
-               checks->primary, key, here, key, checks->primary, key, here);
+               checks->primary, key, here, SHELL(key), SHELL(checks->primary), SHELL(key),
+               SHELL(here));
         return;
     }
     OBJECT(check,
@@ -325,7 +327,7 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
         }
         if (checks->is_forecast && peer_regions_is_paused(task->service->regions, region)) {
             OBJECT(check, "%s has paused replication to %s. In %s, run: redoubt region resume %s",
-                   here, region, here, region);
+                   here, region, here, SHELL(region));
         }
     }
     for (size_t i = 0; i < checks->config->n_witnesses; i++) {

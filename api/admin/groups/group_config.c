@@ -7,6 +7,7 @@
 #include "api/admin/groups/group_scope.h"
 #include "api/admin/groups/group_witnesses.h"
 #include "api/admin_effects.h"
+#include "base/shell.h"
 #include "model/secret_id.h"
 #include "state/commands/groups/group_valid.h"
 #include "storage/groups/group_quorum.h"
@@ -210,7 +211,7 @@ static enum errc majority_polled(struct task *task) {
             "The change is saved, but a majority of the group %s does not have it and "
             "all earlier writes yet. A failover could still lose them. To go on waiting, "
             "run: redoubt failover-group update %s --acks majority",
-            survey->name, survey->name);
+            survey->name, SHELL(survey->name));
     }
     return task_pause(task, GROUP_POLL_MS, poll_majority);
 }
@@ -538,7 +539,7 @@ static enum errc check_new_options(struct task *task) {
                        "Nothing was changed, because writes would stop. --acks majority needs %zu "
                        "members of the group %s that answer and have every secret, and it has %zu. "
                        "See: redoubt failover-group show %s",
-                       needed, config->name, ready, config->name);
+                       needed, config->name, ready, SHELL(config->name));
     }
     return OK;
 }

@@ -2,6 +2,7 @@
 #include "api/admin/groups/group_drill.h"
 #include "api/status/failover_callers.h"
 #include "base/metrics.h"
+#include "base/shell.h"
 #include "replication/directory_page.h"
 #include "storage/groups/group_quorum.h"
 
@@ -112,7 +113,7 @@ static const char *find_obstacle(struct task *task, const Redoubt__Group *group,
                             "The region cannot store %" PRIu64 " of the secrets, for example "
                             "because a KMS key is missing. To see them: redoubt failover-group "
                             "show %s",
-                            log->failed, config->name);
+                            log->failed, SHELL(config->name));
     }
     return member->is_joining || !group->has_copy ? "The region has not finished its first copy."
                                                   : NULL;

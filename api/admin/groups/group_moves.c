@@ -5,6 +5,7 @@
 #include "api/admin/groups/group_moves.h"
 #include "api/admin/groups/group_survey.h"
 #include "base/iso_time.h"
+#include "base/shell.h"
 #include "base/text.h"
 #include "model/secret_id.h"
 #include "storage/groups/group_quorum.h"
@@ -254,7 +255,7 @@ static enum errc members_polled(struct task *task) {
                        "The group %s has not moved to %s. %s See: redoubt failover-group show %s",
                        survey->name, target,
                        failure != NULL ? failure : "Another command has overtaken this one.",
-                       survey->name);
+                       SHELL(survey->name));
     }
     if (world_mono_ms(task->service->world) >= move->until_ms) {
         out->is_pending = op_bool(true);
@@ -331,7 +332,7 @@ static const char *candidate_obstacle(struct task *task, const struct member_sta
         return arena_printf(task->arena,
                             "%s cannot store %" PRIu64 " of the secrets. Correct the failures that "
                             "`redoubt failover-group show %s` lists.",
-                            target->region, target->log->failed, survey->name);
+                            target->region, target->log->failed, SHELL(survey->name));
     }
     return needs_majority(survey) && group_is_recovering(target->group, target->log) &&
                    votes.answering < votes.voters
@@ -346,7 +347,7 @@ static const char *writes_note(struct task *task) {
     return arena_printf(task->arena,
                         "Writes need a majority. To go on without one: redoubt failover-group "
                         "update %s --acks 1",
-                        ((const struct group_survey *)task->work)->name);
+                        SHELL(((const struct group_survey *)task->work)->name));
 }
 
 static const char *handover_obstacle(struct task *task, const struct member_state *target) {
@@ -407,7 +408,7 @@ static const char *pause_obstacle(struct task *task, const struct member_state *
     return arena_printf(task->arena,
                         "The primary %s answers, but replication from %s to %s is paused. Run "
                         "`redoubt region resume %s` in %s first.",
-                        primary->region, from, to, to, from);
+                        primary->region, from, to, SHELL(to), from);
 }
 
 /* Returns the primary's time up to which a member that answers has every change, or 0. */

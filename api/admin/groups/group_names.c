@@ -1,6 +1,7 @@
 #include "api/admin/groups/group_names.h"
 
 #include "api/admin/groups/group_mappings.h"
+#include "base/shell.h"
 #include "storage/groups/group_role.h"
 
 #include <string.h>
@@ -26,7 +27,7 @@ static enum errc check_change(struct task *task, const struct group_names_change
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "The group %s keeps no former member's name %s. To see its names: redoubt "
                        "failover-group show %s",
-                       config->name, dropped, config->name);
+                       config->name, dropped, SHELL(config->name));
     }
     return OK;
 }

@@ -4,6 +4,7 @@
 #include "api/secretsmanager/op_support.h"
 #include "api/secretsmanager/secret_value.h"
 #include "base/bytes.h"
+#include "base/shell.h"
 #include "model/secret_id.h"
 #include "model/stages.h"
 #include "state/commands/groups/group_valid.h"
@@ -168,7 +169,7 @@ static enum errc find_destination(struct task *task, Redoubt__Secret **ret, cons
     return err_set(task->err, ERR_INVALID_REQUEST,
                    "The KMS key of %s has no known counterpart in %s. Map the keys with `redoubt "
                    "failover-group update %s --map-key`, or create the secret first.",
-                   work->kept.name, here, work->group);
+                   work->kept.name, here, SHELL(work->group));
 }
 
 static enum errc store_value(struct task *task) {

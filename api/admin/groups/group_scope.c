@@ -3,6 +3,7 @@
 #include "api/access/authorize.h"
 #include "api/access/kms_key.h"
 #include "api/access/writer.h"
+#include "base/shell.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/groups/group_role.h"
@@ -118,7 +119,7 @@ static enum errc check_related_keys(struct task *task, const Redoubt__GroupConfi
                 "The multi-Region key %s cannot join the group, because %s has a related "
                 "key and is not a member. Add that region, or delete its key. If the "
                 "region is lost, run: redoubt region remove %s --force",
-                key->id, entry->name, entry->name);
+                key->id, entry->name, SHELL(entry->name));
         }
     }
     return code;

@@ -1,6 +1,7 @@
 #include "cluster/raft/transport/transport.h"
 
 #include "base/log.h"
+#include "base/shell.h"
 #include "cluster/raft/transport/member.h"
 #include "cluster/raft/transport/transport_internal.h"
 #include "net/listening.h"
@@ -52,7 +53,7 @@ enum errc transport_identity_load(const struct tls_files *files, const char *reg
         errc = err_set(err, ERR_INVALID_PARAMETER,
                        "%s: the certificate names %s node. Create a certificate for this node with "
                        "`redoubt region cert --node %s`",
-                       path, name.node == 0 ? "no" : "another", self);
+                       path, name.node == 0 ? "no" : "another", SHELL(self));
     }
     if (errc == OK) {
         *ret = tls;

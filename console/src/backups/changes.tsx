@@ -1,7 +1,7 @@
 // Shows what has changed since a point in time, which is the plan of `redoubt backup undo`.
 import { useState } from "preact/hooks";
 import { useQuery } from "../api/hooks";
-import { Button, Card, CodeBlock, type Column, count, ErrorBox, Notice, plural, Status, Table, TextField, type Tone } from "../design";
+import { Button, Card, CodeBlock, type Column, count, ErrorBox, Notice, plural, shell, Status, Table, TextField, type Tone } from "../design";
 import { type Call, useCall } from "../session/context";
 import { useMay } from "../session/rights";
 import { useParam } from "../shell/route";
@@ -73,7 +73,7 @@ function Result({ result, since }: { result: Changes; since: string }) {
         <>
           <Table label="Changes" columns={COLUMNS} rows={rows} keyOf={(row) => String(row.index)} />
           <p>To take changes back, run this on a node. Replace “everything” by names from the table to restore only those. The command asks first.</p>
-          <CodeBlock text={`redoubt backup undo everything --at ${since}`} label="Copy the command" />
+          <CodeBlock text={shell`redoubt backup undo everything --at ${since}`} label="Copy the command" />
         </>
       )}
     </>

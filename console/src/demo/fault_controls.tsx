@@ -1,7 +1,7 @@
 // Causes single faults: it cuts, delays or degrades links, and kills or pauses nodes.
 import { useState } from "preact/hooks";
 import { useAction } from "../api/hooks";
-import { Badge, Button, Choice, ErrorBox, SelectField, Status, useConfirm } from "../design";
+import { Badge, Button, Choice, ErrorBox, SelectField, shell, Status, useConfirm } from "../design";
 import { useCall } from "../session/context";
 import { useParam } from "../shell/route";
 import { type DevNode, type Faults, inject, revivalOf, stoppedNodes } from "./faults";
@@ -77,11 +77,7 @@ export function FaultControls({ faults, base, via, onChange }: FaultControlsProp
       void run(act);
       return;
     }
-    const command = (
-      <code>
-        redoubt fault {verb === "Kill" ? "start" : "resume"} {node.name}
-      </code>
-    );
+    const command = <code>{shell`redoubt fault ${verb === "Kill" ? "start" : "resume"} ${node.name}`}</code>;
     const effect = (
       <p>
         This page was loaded from {node.name}, and may not work without it. To bring the node back, run {command}.

@@ -8,6 +8,7 @@ export * from "./format";
 export * from "./layout";
 export * from "./mark";
 export * from "./menu";
+export * from "./shell";
 export * from "./states";
 export * from "./status";
 export * from "./table";

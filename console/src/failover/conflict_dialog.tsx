@@ -2,7 +2,7 @@
 import { Lock } from "lucide-preact";
 import { changing, Refusal } from "../api/aws";
 import { useQuery } from "../api/hooks";
-import { Button, CodeBlock, Dialog, Loaded, Loading, NeedsPermission, Notice, plural, type Question, Time } from "../design";
+import { Button, CodeBlock, Dialog, Loaded, Loading, NeedsPermission, Notice, plural, type Question, shell, Time } from "../design";
 import { type Call, useCall, useSession } from "../session/context";
 import { useMay } from "../session/rights";
 import { ChangeTable, summaryOf } from "../value/changes";
@@ -131,7 +131,7 @@ export function ConflictDialog({ conflict, confirm, onClose }: ConflictDialogPro
         <Notice tone="plain" icon={Lock} title={`Discarding would destroy the only copy of ${plural(missing, "value")}`}>
           <details>
             <summary>Only a command on a node can do that</summary>
-            <CodeBlock text={`sudo redoubt failover-group conflicts --discard ${id} --region ${region} --force`} label="Copy the command" />
+            <CodeBlock text={shell`sudo redoubt failover-group conflicts --discard ${id} --region ${region} --force`} label="Copy the command" />
           </details>
         </Notice>
       )}

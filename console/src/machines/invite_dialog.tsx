@@ -4,8 +4,7 @@ import { useState } from "preact/hooks";
 import { useDirectory } from "../access/directory";
 import { nameOf } from "../access/iam";
 import { NameField } from "../access/name_field";
-import { Button, CodeBlock, Dialog, SelectField, TextField } from "../design";
-import { quoted } from "../secret/commands";
+import { Button, CodeBlock, Dialog, SelectField, shell, TextField } from "../design";
 import { useSession } from "../session/context";
 
 const PLACES = [
@@ -26,18 +25,9 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
   const nameProblem = unless(/^([a-z\d][\w.-]*)?$/i.test(name), "Use letters, digits and . - _, and begin with a letter or a digit.");
   const secretsProblem = unless(/^[\w/+=.@*\s-]*$/.test(secrets), "Use letters, digits, * and the characters / _ + = . @ -");
   const isComplete = name !== "" && role.trim() !== "" && (nameProblem ?? secretsProblem) === undefined;
-  const words = [
-    "redoubt",
-    "machine",
-    "invite",
-    name,
-    "--role",
-    role.trim(),
-    ...patterns.flatMap((pattern) => ["--secret", pattern]),
-    "--account",
-    account,
-  ];
-  const command = (place === "node" ? ["sudo", ...words] : [...words, "--endpoint", location.origin]).map(quoted).join(" ");
+  const words = [name, "--role", role.trim(), ...patterns.flatMap((pattern) => ["--secret", pattern]), "--account", account];
+  const command =
+    place === "node" ? shell`sudo redoubt machine invite ${words}` : shell`redoubt machine invite ${words} --endpoint ${location.origin}`;
   return (
     <Dialog wide title="Invite a machine" onClose={onClose}>
       <p>

@@ -1,6 +1,7 @@
 /* GROUP_ORDER: an administrator's decision about a failover group. The command records the
  * decision, and the members then carry it out. See replication/GROUPS.md. */
 #include "base/mark.h"
+#include "base/shell.h"
 #include "state/commands/apply.h"
 #include "state/commands/directory_inner.h"
 #include "state/commands/groups/group_epochs.h"
@@ -295,7 +296,7 @@ static void leave_alone(struct group_work *work, Redoubt__Result *result) {
         refuse(result, ERR_INVALID_REQUEST,
                "%s is the last known primary of %s, so it can only delete the whole group. If the "
                "other members are lost, run redoubt failover --to %s first.",
-               work->context->region, work->group->config->name, work->context->region);
+               work->context->region, work->group->config->name, SHELL(work->context->region));
     } else {
         group_leave(work);
     }

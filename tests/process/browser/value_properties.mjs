@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 
 const ROUNDS = 2000;
-const MODULES = ["value/draft", "value/json_object", "value/line_ends", "value/password", "value/pasted", "value/value", "secret/commands"];
+const MODULES = ["value/draft", "value/json_object", "value/line_ends", "value/password", "value/pasted", "value/value", "design/shell"];
 const PIECES = [
   "a",
   "B",
@@ -125,7 +125,7 @@ function passwordsAreUnbiased() {
 
 function quotedWordsReachTheProgram() {
   const words = Array.from({ length: 300 }, () => text() + pick(["", "*", "~", "a/b"]));
-  const printed = execFileSync("sh", ["-c", `printf '%s\\0' ${words.map(code.quoted).join(" ")}`], { encoding: "utf8" });
+  const printed = execFileSync("sh", ["-c", code.shell`printf '%s\\0' ${words}`], { encoding: "utf8" });
   assert.deepEqual(printed.split("\0").slice(0, -1), words);
 }
 
