@@ -261,7 +261,7 @@ enum errc request_audit_value_read(struct request *request, const char *arn,
 /* Records, for the account that owns a cross-account copy, that the copy was associated. */
 static void write_accepted(struct buf *out, const struct request *request, const char *primary) {
     const char *copy = request->context.accepted;
-    struct secret_id id;
+    UNZEROED struct secret_id id;
     struct act act = {.service = AWS_SECRETSMANAGER,
                       .name = "AcceptCrossAccountReplication",
                       .by = "secretsmanager.amazonaws.com",

@@ -15,6 +15,10 @@
  */
 #define AUTO(fn)                        __attribute__((cleanup(fn)))
 
+/* The build zeroes other locals (cmake/Hardening.cmake). This marks a large one that every
+ * request or timer uses, and of which only the written part is ever read. */
+#define UNZEROED                        __attribute__((uninitialized))
+
 #define ARRAY_LEN(a)                    (sizeof(a) / sizeof((a)[0]))
 #define CONTAINER_OF(ptr, type, member) ((type *)(void *)((char *)(ptr)-offsetof(type, member)))
 

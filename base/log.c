@@ -210,7 +210,7 @@ static void line_add_json(struct line *line, const char *time, enum log_level le
 /* ---- Lines ---- */
 
 void log_write(enum log_level level, const char *event, const struct log_field *fields) {
-    struct line line;
+    UNZEROED struct line line;
     struct timespec now;
     char time[ISO_TIME];
 

@@ -238,7 +238,7 @@ static void examine(struct keeper *keeper, bool is_ready) {
     struct service *service = keeper->service;
     struct doubt *doubt = recovery_lock(service);
     struct view *view = view_new(service->engine);
-    struct doubt_facts facts;
+    UNZEROED struct doubt_facts facts;
 
     if (view != NULL) {
         if (doubt_facts_read(view, service->regions, service->identity_home != NULL, &facts) ==
@@ -278,7 +278,7 @@ static void save_files(struct keeper *keeper) {
 
 static void run_round(struct keeper *keeper) {
     struct service *service = keeper->service;
-    struct node_status status;
+    UNZEROED struct node_status status;
 
     node_status(service->node, &status);
     const bool leads = status.leader == status.id;

@@ -118,7 +118,7 @@ static bool parse_arn(const char *text, struct secret_id *id) {
 }
 
 enum errc secret_id_parse(const char *text, struct secret_id *ret, struct err *err) {
-    struct secret_id id;
+    UNZEROED struct secret_id id;
     size_t len = strnlen(text, LIMIT_SECRET_ID + 1);
     bool is_good = false;
 

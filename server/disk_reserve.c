@@ -42,7 +42,7 @@ static bool piece_path(const struct disk_reserve *reserve, unsigned number, char
 }
 
 static uint64_t piece_bytes(const struct disk_reserve *reserve, unsigned number) {
-    char path[PATH_MAX];
+    UNZEROED char path[PATH_MAX];
     struct stat file;
     uint64_t allocated;
 

@@ -132,7 +132,7 @@ static bool txn_has(struct txn *txn, const struct key *key) {
 /* What the transaction holds, as one write. */
 static void txn_write(struct txn *txn) {
     char *message = NULL;
-    struct err err;
+    UNZEROED struct err err;
 
     for (size_t i = 0; i < FAMILY_COUNT; i++) {
         changes_write(&txn->changes[i], txn->batch, txn->engine->families[i]);

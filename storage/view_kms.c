@@ -98,7 +98,7 @@ static enum errc resolve_targets(const struct view *view, const struct alias_tar
 
 enum errc view_alias_in(const struct view *view, const char *account, const char *alias,
                         const char *region, char **ret) {
-    struct alias_targets targets;
+    UNZEROED struct alias_targets targets;
     const struct alias_target *target = NULL;
     enum errc code = view_alias_targets(view, account, alias, &targets);
 

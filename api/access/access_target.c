@@ -49,8 +49,8 @@ static enum errc of_secret(struct op_context *context, const char *secret_id, bo
                            struct op_target *ret) {
     const char *account = context->caller->account;
     const Redoubt__Secret *secret;
-    struct secret_id id;
-    char arn[ARN_MAX + 1];
+    UNZEROED struct secret_id id;
+    UNZEROED char arn[ARN_MAX + 1];
     enum errc rc;
 
     *ret = (struct op_target){.arn = secret_id, .use = POLICY_OF_SECRET};

@@ -468,7 +468,7 @@ enum errc group_access_check(struct op_context *context, const char *secret_id,
                              const struct op_target *target, enum errc outcome) {
     const Redoubt__Secret *secret = target->secret;
     const char *account = owner_of(context, target);
-    struct secret_id id;
+    UNZEROED struct secret_id id;
 
     if (secret_id == NULL || (secret != NULL && secret->group == NULL && is_signed_here(context))) {
         return outcome;

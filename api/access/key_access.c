@@ -155,7 +155,7 @@ static enum errc note(struct op_context *context, struct op_context *there,
                       const struct vault_place *place, const Redoubt__Key *key,
                       const char *operation) {
     struct op_key_use *use;
-    char arn[ARN_MAX + 1];
+    UNZEROED char arn[ARN_MAX + 1];
 
     if (!key->is_customers) {
         return OK;

@@ -609,7 +609,7 @@ static bool connection_read_proxy_header(struct connection *connection, enum err
 static void connection_on_readable(evutil_socket_t fd, short what, void *arg) {
     struct connection *connection = arg;
     struct http_socket *socket = &connection->socket;
-    struct err err;
+    UNZEROED struct err err;
     const enum errc code = http_socket_receive(socket, &err);
 
     if (connection->awaits_proxy_header && !connection_read_proxy_header(connection, code)) {

@@ -167,7 +167,7 @@ static enum errc decrypt(struct http_socket *socket, const uint8_t *bytes, size_
 }
 
 enum errc http_socket_receive(struct http_socket *socket, struct err *err) {
-    uint8_t bytes[RECORD_MAX];
+    UNZEROED uint8_t bytes[RECORD_MAX];
     const ssize_t got = recv(socket->fd, bytes, sizeof(bytes), 0);
 
     if (got <= 0) {

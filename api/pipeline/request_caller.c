@@ -165,7 +165,7 @@ static enum step_result admit_signed(struct request *request, const struct sigv4
 
 enum step_result step_authenticate(struct request *request) {
     struct sigv4_request view;
-    struct sigv4_claim claim;
+    UNZEROED struct sigv4_claim claim;
     enum errc code;
 
     if (request_is_plain(request)) {
@@ -210,7 +210,7 @@ enum step_result step_authenticate(struct request *request) {
  * be newer, and may show that the access key had already been revoked. */
 enum errc request_authenticate_again(struct request *request, const struct view *state) {
     struct sigv4_request view;
-    struct sigv4_claim claim;
+    UNZEROED struct sigv4_claim claim;
     bool may_differ = false;
     enum errc code = signer_may_differ(state, request->caller, &may_differ);
 

@@ -459,7 +459,7 @@ static enum errc decode_struct(struct decoder *decoder, const struct shape *shap
 /* --- what the service checks behind the front end, at the top level --- */
 
 static enum errc check_characters_of(const struct field *field, const char *text, struct err *err) {
-    struct secret_id id;
+    UNZEROED struct secret_id id;
 
     if ((field->flags & F_SECRET_ID) != 0) {
         return secret_id_parse(text, &id, err);

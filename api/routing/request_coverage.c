@@ -69,7 +69,7 @@ static enum errc find_group(const struct request *request, const struct view *vi
 enum errc request_group_of_write(struct request *request, const struct view *view,
                                  struct group_lookup *ret, const char **ret_name) {
     const char *secret_id = secret_id_of(request);
-    struct secret_id id;
+    UNZEROED struct secret_id id;
 
     *ret = (struct group_lookup){.role = GROUP_OUTSIDE};
     if (secret_id == NULL) {

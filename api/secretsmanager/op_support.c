@@ -47,7 +47,7 @@ enum errc op_secret_id(struct op_context *context, const char *text, struct secr
 
 enum errc op_find_secret(struct op_context *context, const char *text,
                          const Redoubt__Secret **ret) {
-    struct secret_id id;
+    UNZEROED struct secret_id id;
     enum errc rc = op_secret_id(context, text, &id);
 
     if (rc != OK) {
@@ -108,7 +108,7 @@ char *op_new_suffix(struct op_context *context) {
 }
 
 const char *op_arn(struct op_context *context, const char *name, const char *suffix) {
-    char arn[ARN_MAX + 1];
+    UNZEROED char arn[ARN_MAX + 1];
 
     secret_arn(arn, sizeof(arn), context->signed_region, context->account, name, suffix);
     return arena_strdup(context->arena, arn);

@@ -67,7 +67,7 @@ static enum errc prepare_value(struct op_context *context, const struct in *in,
  * any other. */
 static enum errc check_rotation_token(struct op_context *context, const struct in *in,
                                       const Redoubt__Secret *secret) {
-    char arn[ARN_MAX + 1];
+    UNZEROED char arn[ARN_MAX + 1];
     enum errc rc;
 
     if (in->rotation_token == NULL) {

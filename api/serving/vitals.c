@@ -268,7 +268,7 @@ static uint64_t turn(void *arg) {
     struct service *service = checker->service;
     struct vitals *vitals = &service->vitals;
     const uint64_t now_ms = world_mono_ms(service->world);
-    struct node_status status;
+    UNZEROED struct node_status status;
     bool is_outvoted = false;
 
     node_status(service->node, &status);

@@ -38,7 +38,7 @@ struct log_writer {
 static void commit_or_die(struct log_writer *writer, struct log_batch *batch) {
     struct sync_times *times = writer->times;
     const uint64_t began_ms = world_mono_ms(world_system());
-    struct err err;
+    UNZEROED struct err err;
 
     atomic_store(&times->began_ms, began_ms);
     if (log_batch_commit(batch, &err) != OK) {

@@ -367,7 +367,7 @@ static void on_changes(uv_poll_t *poll, int status, int events) {
 
 static void reload(struct node *node) {
     const struct tls_files *files = atomic_exchange(&node->reload, NULL);
-    struct err err;
+    UNZEROED struct err err;
 
     if (files == NULL || node->transport == NULL) {
         return;

@@ -251,7 +251,7 @@ const struct transport_peer *node_stream_find(const struct transport_peer *strea
 /* Strangers that hung up are strangers no more, and members that are not reached are looked for
  * elsewhere. */
 static void look_at_streams(struct node *node) {
-    struct transport_peer streams[LIMIT_PEERS + ARRAY_LEN(node->peers)];
+    UNZEROED struct transport_peer streams[LIMIT_PEERS + ARRAY_LEN(node->peers)];
     size_t n = transport_peers(node->transport, streams, ARRAY_LEN(streams));
     size_t kept = 0;
 
@@ -322,7 +322,7 @@ static void tell_place(struct node *node, const struct node_peer *moved,
  * stayed, and it tells each of the other: one of them may be the leader, who alone can put the
  * configuration right. Until that is done. */
 static void tell_places(struct node *node) {
-    struct transport_peer streams[LIMIT_PEERS + ARRAY_LEN(node->peers)];
+    UNZEROED struct transport_peer streams[LIMIT_PEERS + ARRAY_LEN(node->peers)];
     size_t n;
 
     if (!node->has_to_tell && node_now(node) - node->places_told_ms < LOOK_MS) {

@@ -214,7 +214,7 @@ static void fill_member(struct node *node, const struct transport_peer *streams,
 }
 
 static void publish_members(struct node *node) {
-    struct transport_peer streams[LIMIT_PEERS];
+    UNZEROED struct transport_peer streams[LIMIT_PEERS];
     size_t n_streams =
         node->transport != NULL ? transport_peers(node->transport, streams, LIMIT_PEERS) : 0;
     unsigned n = core_members_count(node->core);

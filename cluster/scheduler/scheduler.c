@@ -146,7 +146,7 @@ static void remove_job(struct scheduler *scheduler, struct job **link) {
 /* Starts the missing threads of a job, and ends those that are no longer wanted. A thread is
  * replaced only after it has returned, so two threads never do the same work. */
 static void review_kind(struct scheduler *scheduler, struct job_kind *kind) {
-    struct wanted wanted;
+    UNZEROED struct wanted wanted;
 
     find_wanted(&scheduler->host, kind, &wanted);
     for (struct job **link = &kind->jobs; *link != NULL;) {

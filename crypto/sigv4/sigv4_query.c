@@ -150,7 +150,7 @@ static bool encode_params(const char *query, size_t len, const char *left_out, s
 }
 
 bool query_canonical(const char *query, size_t len, const char *left_out, struct buf *out) {
-    struct encoded params[LIMIT_QUERY_PARAMS];
+    UNZEROED struct encoded params[LIMIT_QUERY_PARAMS];
     struct buf scratch;
     size_t n = 0;
     bool good;

@@ -28,9 +28,9 @@ bool version_put(struct txn *txn, const struct version_put *put, Redoubt__Secret
                  Redoubt__Result *result) {
     bool is_first = !secret_has_value(secret);
     Redoubt__Version *version = version_find(secret, put->value->version_id);
-    struct stages stages;
+    UNZEROED struct stages stages;
     struct quotas quotas;
-    struct err err;
+    UNZEROED struct err err;
 
     quotas_read(put->quotas, &quotas);
     if (version == NULL) {

@@ -267,7 +267,7 @@ static enum errc log_find_span(struct engine *engine, struct err *err) {
 }
 
 void log_batch_free(struct log_batch *batch) {
-    struct err err;
+    UNZEROED struct err err;
 
     if (batch == NULL) {
         return;
