@@ -451,6 +451,29 @@ enum errc key_access_to_copy(struct op_context *context, const Redoubt__Secret *
                : rc;
 }
 
+enum errc key_access_past_guard(struct op_context *context, const Redoubt__Secret *secret) {
+    const Redoubt__RegionKey *guard = grouped_guard(secret->group, context->signed_region);
+    const struct vault_place place = place_of(context, secret, KEY_CHECK_VERSION);
+
+    if (guard == NULL || strcmp(guard->id, VAULT_DEFAULT_ALIAS) == 0) {
+        return OK;
+    }
+    struct key_use use = {.key_name = guard->id,
+                          .actions = to_open,
+                          .guarded = context->signed_region,
+                          .is_noted = true};
+    const enum errc rc = check_use(context, &place, &use);
+
+    if (rc != ERR_DECRYPTION_FAILURE) {
+        return rc;
+    }
+    context->err->code = OK;
+    return err_set(context->err, ERR_ACCESS_DENIED,
+                   "KMS key %.200s guards the secret in region %s, and is not enabled. Enable the "
+                   "key, or sign the request for another member of the failover group.",
+                   guard->name, context->signed_region);
+}
+
 static enum errc check_stored(struct op_context *context, const Redoubt__Secret *secret,
                               const char *version_id) {
     const Redoubt__Version *version = version_id != NULL ? version_find(secret, version_id) : NULL;

@@ -48,6 +48,10 @@ MUSTCHECK enum errc key_access_to_version(struct op_context *context, const Redo
  * default key: that caller can read neither the original nor the copies. */
 MUSTCHECK enum errc key_access_to_copy(struct op_context *context, const Redoubt__Secret *secret,
                                        bool keeps_default_key);
+/* Requires kms:Decrypt on the customer key that guards the signing region, if there is one. A
+ * caller could otherwise remove that guard, or copy the values to a region without one. */
+MUSTCHECK enum errc key_access_past_guard(struct op_context *context,
+                                          const Redoubt__Secret *secret);
 
 /* Returns the KMS actions, such as "kms:Decrypt", that a caller needs for `purpose`. The list ends
  * with NULL. Returns NULL for an unknown purpose. */

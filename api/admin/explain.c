@@ -125,6 +125,7 @@ static enum errc check_key(struct op_context *context, const char *action,
         code = code == OK && !is_decided ? key_access_to_version(context, secret, current) : code;
     } else if (strcasecmp(action, "secretsmanager:ReplicateSecretToRegions") == 0) {
         code = key_access_to_copy(context, secret, true);
+        code = code == OK ? key_access_past_guard(context, secret) : code;
     } else if (strcasecmp(action, "secretsmanager:PutSecretValue") == 0) {
         code = check_write_key(context, secret);
         reason = "because nothing allows both kms:GenerateDataKey and kms:Decrypt on the KMS key "

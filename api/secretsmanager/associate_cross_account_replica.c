@@ -9,6 +9,7 @@
 #include "api/access/access_target.h"
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"
+#include "api/access/key_access.h"
 #include "api/access/policy_join.h"
 #include "api/secretsmanager/cross_account.h"
 #include "api/secretsmanager/op_group.h"
@@ -121,6 +122,7 @@ static enum errc check_copy(struct op_context *context, const struct in *in,
         CHECK(copy != NULL);
         code = copy_access_ask_both(context, secret, account, copy);
     }
+    code = code == OK ? key_access_past_guard(context, secret) : code;
     if (code != OK) {
         return code;
     }

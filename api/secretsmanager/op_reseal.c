@@ -82,8 +82,9 @@ static enum errc reseal_version(struct op_context *context, const Redoubt__Secre
 
 enum errc op_check_copying(struct op_context *context, const Redoubt__Secret *secret,
                            bool keeps_default_key) {
-    const enum errc rc = key_access_to_copy(context, secret, keeps_default_key);
+    enum errc rc = key_access_to_copy(context, secret, keeps_default_key);
 
+    rc = rc == OK ? key_access_past_guard(context, secret) : rc;
     return rc == OK ? remote_key_of_signed_region(context, secret, NULL) : rc;
 }
 
