@@ -8,7 +8,9 @@
 #include "cluster/raft/pace.h"
 #include "rotation/due_list.h"
 #include "rotation/group_rules.h"
+#include "rotation/promotion_check.h"
 #include "rotation/tally.h"
+#include "state/commands/state.h"
 #include "storage/rotation.h"
 #include "storage/view.h"
 
@@ -52,6 +54,8 @@ struct runner {
     struct pace pace;
     struct paced beginnings;
     unsigned paced_ms; /* the last look has left something for so much later; 0: nothing */
+    struct promotion_check promotions;
+    int64_t started_ms; /* by the wall clock */
 };
 
 struct runner *runner_new(const struct runner_options *options) {
@@ -62,6 +66,9 @@ struct runner *runner_new(const struct runner_options *options) {
         return NULL;
     }
     runner->options = *options;
+    runner->promotions.regions = options->regions;
+    runner->promotions.world = options->tools.world;
+    runner->started_ms = world_wall_ms(options->tools.world);
     runner->pace = (struct pace){.commits = options->paced_commits,
                                  .gap_max_ms = LIMIT_ROTATION_PACED_GAP_MS,
                                  .burst = options->parallel};
@@ -306,6 +313,19 @@ static bool is_ours(void *arg, const struct due *due) {
            group_lets_begin(&lookup);
 }
 
+/* A rotation that has begun since this node's start was either checked, or requested by a caller.
+ */
+static bool awaits_promotions(const struct look *look, const struct due *due) {
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+    const Redoubt__RotationRun *run =
+        view_secret(look->records, due->account, due->name, &secret) == OK && secret != NULL
+            ? rotation_run(secret)
+            : NULL;
+
+    return (run == NULL || run->began_ms < look->runner->started_ms) &&
+           promotion_check_holds(&look->runner->promotions, look->records, due->account, due->name);
+}
+
 /* A schedule waits for the region's time, because this node's clock may be far ahead. A rotation
  * that was requested or has begun does not wait: after a clock was corrected, the region's time
  * lags for up to two hours. Returns false if the rotation has to be checked again. */
@@ -316,7 +336,8 @@ static bool try_to_begin(struct look *look, const struct due *due) {
         return false;
     }
     /* A paused rotation stays due. It is given no worker, so that it does not delay the others. */
-    if (secret_is(look, due, rotation_is_paused) || !is_ours(look, due)) {
+    if (secret_is(look, due, rotation_is_paused) || !is_ours(look, due) ||
+        awaits_promotions(look, due)) {
         return true;
     }
     look->is_over = !give_place(free_place(look), due, look->now_ms);
@@ -447,6 +468,10 @@ static uint64_t turn(struct runner *runner, struct job *job) {
     const uint64_t took_ms = job_now_ms(job) - began_ms;
     unsigned rest_ms = is_busy ? WATCH_MS : LOOK_MS;
 
+    if (promotion_check_ask(&runner->promotions, job)) {
+        due_list_forget(&runner->list);
+        return 9 * took_ms;
+    }
     if (!is_busy && runner->rest_ms == 0 && runner->paced_ms == 0) {
         job_caught_up(job);
     }

@@ -22,6 +22,8 @@ struct runner_options {
        soon as there is a place. */
     unsigned paced_commits;
     bool keeps_priority; /* the threads do not yield to clients, because a test waits for them */
+    /* Rotations wait for promotions in these regions (promotion_check.h). Borrowed; may be NULL. */
+    struct peer_regions *regions;
     /* No attempt begins while this optional callback returns true. It gets tools.told_arg. */
     bool (*is_held_cb)(void *arg);
 };

@@ -84,6 +84,8 @@ struct runner *rotations_runner(const struct service *service, const struct conf
         .parallel = (unsigned)config->rotation_parallel,
         .paced_commits = service->test == NULL ? LIMIT_ROTATION_PACED_COMMITS : 0,
         .keeps_priority = service->test != NULL,
+        /* A test may hold replication for as long as it likes, and its rotations must go on. */
+        .regions = service->test == NULL ? service->regions : NULL,
         .is_held_cb = is_held};
 
     return runner_new(&options);
