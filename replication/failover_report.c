@@ -17,6 +17,7 @@ static const struct json_member row_members[] = {
     {"missed", MEMBER_COUNT, AT(missed), HAS(is_told)},
     {"promoted_ms", MEMBER_POSITIVE, AT(promoted_ms)},
     {"is_given", MEMBER_BOOL, AT(is_given), HAS(is_given)},
+    {"is_kept", MEMBER_FLAG, AT(is_kept)},
     {"lost", MEMBER_TEXT, AT(lost)},
     {"replicas", MEMBER_TEXT, AT(replicas)},
     {"status", MEMBER_TEXT, AT(status)},

@@ -38,10 +38,11 @@ struct failover_row {
     uint64_t revision_there; /* the counterpart's revision when it was promoted */
     uint64_t missed;         /* number of local changes after `revision_there` */
     int64_t promoted_ms;     /* 0 if unknown */
-    /* The deletion releases the name to the secret in AWS without waiting for the recovery
-     * window. */
+    /* The deletion releases the name to the secret in AWS or in an isolated region, without waiting
+     * for the recovery window. */
     bool is_given;
-    char lost[16];                /* the event that this region lost: "change" or "removal" */
+    bool is_kept;  /* a return has skipped the secret, because the other region keeps its own */
+    char lost[16]; /* the event that this region lost: "change" or "removal" */
     char replicas[FAILOVER_TEXT]; /* the regions that still have a replica */
     char status[16];              /* replication status to the former primary, e.g. "InSync" */
     char reason[FAILOVER_TEXT];   /* why the replication or the action has failed */

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "replication/failover_pages.h"
 #include "state/commands/promotion.h"
+#include "state/commands/state.h"
 #include "storage/groups/group_role.h"
 #include "storage/successors.h"
 
@@ -22,13 +23,16 @@ enum {
 #define LIST_IN(X)    IN_REGION(X, F_REQ) IN_AFTER(X)
 #define PROMOTE_IN(X) LIST_IN(X) IN_FORCE(X)
 #define SEND_IN(X)    IN_REGION(X, F_REQ) IN_SECRETS(X) IN_FORCE(X)
-#define IN(X)         PROMOTE_IN(X) IN_SECRETS(X)
+#define IN_SPARES(X)  OP_PLAIN(X, BOOL, spares_kept, "spares_kept")
+#define RETURN_IN(X)  SEND_IN(X) IN_SPARES(X)
+#define IN(X)         PROMOTE_IN(X) IN_SECRETS(X) IN_SPARES(X)
 DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(list, LIST_IN)
 OP_IN_SUBSET(promote, PROMOTE_IN)
 OP_IN_SUBSET(page, IN_AFTER)
 OP_IN_SUBSET(named, IN_SECRETS)
 OP_IN_SUBSET(send, SEND_IN)
+OP_IN_SUBSET(returned, RETURN_IN)
 
 #define FAILOVER_OP(class, name, route, shape)                                                     \
     ADMIN_OP(class, name, route, FOR_ADMINISTRATORS), .in = &shape##_shape,                        \
@@ -406,7 +410,20 @@ static struct proposal *propose_deletion(const struct task *task, size_t row,
     return proposal_new(COMMAND_SECRET_DELETE, &command.base);
 }
 
-/* If a deleted secret had been promoted in AWS, it is replaced by a replica of the AWS secret. */
+/* AWS and an isolated region cannot force their replicas on this region, so the deletion gives them
+ * the name. An isolated region must not get it ahead of another region that has promoted too. */
+static enum errc give_name(const struct task *task, struct failover_row *row) {
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+    struct peer_regions *regions = task->service->regions;
+    const enum errc code = peer_regions_is_isolated(regions, row->region)
+                               ? view_secret(task->view, row->ref.account, row->ref.name, &secret)
+                               : OK;
+
+    row->is_given = peer_regions_have_cloud(regions, row->region) ||
+                    (secret != NULL && successors_count(secret) == 1);
+    return code;
+}
+
 static enum errc delete_stale_secrets(struct task *task) {
     struct failover_page *page = task->out;
     enum errc code = load_stale(task);
@@ -415,9 +432,10 @@ static enum errc delete_stale_secrets(struct task *task) {
     for (size_t i = 0; code == OK && i < page->n; i++) {
         struct failover_row *row = &page->rows[i];
 
-        row->is_given =
-            row->reason[0] == '\0' && peer_regions_have_cloud(task->service->regions, row->region);
-        code = row->is_given ? task_require_level(task, LEVEL_OF_GIFTS, "A replica from AWS") : OK;
+        code = row->reason[0] == '\0' ? give_name(task, row) : OK;
+        if (code == OK && row->is_given) {
+            code = task_require_level(task, LEVEL_OF_GIFTS, "Giving the name to a replica");
+        }
     }
     return code == OK ? propose_each(task, propose_deletion) : code;
 }
@@ -462,7 +480,8 @@ static enum errc link_each(struct task *task) {
 static enum errc overwrite_named(struct task *task, enum failover_list list,
                                  const char *otherwise) {
     const struct in *in = task->in;
-    const struct overwrite overwrite = {in->region, in->secrets, in->force.value};
+    const struct overwrite overwrite = {in->region, in->secrets, in->force.value,
+                                        in->spares_kept.value};
     const enum errc code = load_named(task, list, in->region, otherwise);
 
     return code == OK ? overwrite_guard(task, &overwrite, link_each) : code;
@@ -514,10 +533,11 @@ static enum errc return_secrets(struct task *task) {
 }
 
 const struct op op_admin_return_secrets = {
-    FAILOVER_OP(WRITE, "ReturnSecrets", "POST /v1/return/send", send),
+    FAILOVER_OP(WRITE, "ReturnSecrets", "POST /v1/return/send", returned),
     .summary =
         "Replicate promoted secrets to their former region, overwriting its secrets. With `force`, "
-        "this happens even if that region cannot keep a copy of the overwritten secrets",
+        "this happens even if that region cannot keep a copy of the overwritten secrets. With "
+        "`spares_kept`, the secrets that are independent in that region stay",
     .effects = EFFECTS(ON_NAMED("ReplicateSecretToRegions", "secrets")),
     .admin.check = check_region,
     .admin.run = return_secrets,

@@ -24,8 +24,16 @@ struct target {
     char copy_account[LIMIT_ACCOUNT + 1];  /* the account of its cross-account copy */
 };
 
+/* The target region's reasons against overwriting one secret. */
+struct objection {
+    bool is_kept;       /* the secret is in use, and waits for no decision about the sender's */
+    bool needs_consent; /* the sender is isolated, and has not been given the name */
+};
+
 struct check {
     bool is_keeping;
+    struct objection objections[LIMIT_BATCH_ITEMS]; /* release 0.4.0 sends none */
+    size_t n_objections;
     struct target targets[LIMIT_BATCH_ITEMS];
     size_t n;
 };
@@ -40,10 +48,19 @@ static const struct json_member target_members[] = {
 static const struct json_struct target_json = JSON_STRUCT(target_members);
 #undef SELF
 
+#define SELF struct objection
+static const struct json_member objection_members[] = {
+    {"is_kept", MEMBER_FLAG, AT(is_kept)},
+    {"needs_consent", MEMBER_FLAG, AT(needs_consent)},
+};
+static const struct json_struct objection_json = JSON_STRUCT(objection_members);
+#undef SELF
+
 #define SELF struct check
 static const struct json_member check_members[] = {
     {"is_keeping", MEMBER_BOOL, NEEDED(is_keeping)},
     {"secrets", MEMBER_LIST, NEEDED(targets), COUNT(n), .of = &target_json},
+    {"objections", MEMBER_LIST, AT(objections), COUNT(n_objections), .of = &objection_json},
 };
 static const struct json_struct check_json = JSON_STRUCT(check_members);
 #undef SELF
@@ -73,6 +90,25 @@ static enum errc describe(const struct view *view, const struct failover_ref *re
     return OK;
 }
 
+/* A primary that still has its link to the sender has not heard of the promotion yet. */
+static enum errc find_objection(const struct task *task, const struct failover_ref *ref,
+                                struct objection *ret) {
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+    AUTO(link_release) Redoubt__Link *link = NULL;
+    const char *sender = task->peer_region;
+    enum errc code = view_secret(task->view, ref->account, ref->name, &secret);
+
+    if (code != OK || secret == NULL || secret->replica_of != NULL) {
+        return code;
+    }
+    code = view_link(task->view, ref->account, ref->name, sender, &link);
+    ret->is_kept =
+        !secret->has_deletion_ms && link == NULL && successors_find(secret, sender) == NULL;
+    ret->needs_consent =
+        peer_regions_is_isolated(task->service->regions, sender) && !name_is_given(secret, sender);
+    return code;
+}
+
 static enum errc check_overwrite(struct task *task) {
     const struct in *in = task->in;
     struct check *check = task->out;
@@ -84,6 +120,9 @@ static enum errc check_overwrite(struct task *task) {
     check->is_keeping = level >= LEVEL_OF_OVERWRITTEN;
     for (; code == OK && !check->is_keeping && check->n < page->n; check->n++) {
         code = describe(task->view, &page->rows[check->n].ref, &check->targets[check->n]);
+    }
+    for (size_t i = 0; code == OK && i < page->n; i++) {
+        code = find_objection(task, &page->rows[i].ref, &check->objections[check->n_objections++]);
     }
     return code;
 }
@@ -144,11 +183,45 @@ static enum errc guard_row(const struct view *view, const struct overwrite *over
     return code;
 }
 
+static void heed_objection(const struct task *task, const struct objection *objection,
+                           struct failover_row *row) {
+    const struct overwrite *overwrite = &((const struct guard *)task->work)->overwrite;
+
+    row->is_kept = objection->is_kept && overwrite->spares_kept;
+    if (row->is_kept) {
+        (void)snprintf(row->reason, sizeof(row->reason),
+                       "It was skipped, because %s keeps an independent secret of this name. To "
+                       "replace that secret: redoubt region return %s --overwrite %s",
+                       overwrite->region, overwrite->region, row->ref.name);
+    } else if (objection->needs_consent) {
+        (void)snprintf(
+            row->reason, sizeof(row->reason),
+            "%s is isolated, so %s has to consent by deleting its secret. Then repeat the "
+            "return. A kept or unrelated secret must be deleted without a recovery window. For a "
+            "former primary, run in %s: redoubt region rejoin --delete %s",
+            task->service->region, overwrite->region, overwrite->region, row->ref.name);
+    }
+}
+
 static enum errc guard_rows(struct task *task) {
     const struct guard *guard = task->work;
     struct failover_page *page = task->out;
     enum errc code = OK;
 
+    if (guard->check.n_objections != page->n && guard->overwrite.spares_kept &&
+        !guard->overwrite.is_forced) {
+        return err_set(
+            task->err, ERR_INVALID_REQUEST,
+            "Region %s runs an earlier release, and cannot report which secrets it has "
+            "kept. Upgrade that region, name the secrets with --overwrite, or use --force "
+            "to overwrite the kept ones too.",
+            guard->overwrite.region);
+    }
+    for (size_t i = 0; i < guard->check.n_objections && i < page->n; i++) {
+        if (page->rows[i].reason[0] == '\0') {
+            heed_objection(task, &guard->check.objections[i], &page->rows[i]);
+        }
+    }
     for (size_t i = 0; code == OK && i < guard->check.n; i++) {
         if (page->rows[i].reason[0] == '\0' && guard->check.targets[i].suffix[0] != '\0') {
             code =

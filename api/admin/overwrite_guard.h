@@ -3,7 +3,10 @@
  *
  * The sender queries the target region first. A target below level 8 describes each named secret,
  * in order. The sender then skips the secrets that have changed in the target region, unless the
- * request has `force`. */
+ * request has `force`.
+ *
+ * A target of any level also says which secrets it keeps as its own, and which an isolated sender
+ * may not replace. */
 #ifndef API_ADMIN_OVERWRITE_GUARD_H
 #define API_ADMIN_OVERWRITE_GUARD_H
 
@@ -15,6 +18,7 @@ struct overwrite {
     const char *region;
     const char *secrets; /* the request's `secrets` member, one secret on each line */
     bool is_forced;
+    bool spares_kept; /* the operator has not chosen the secrets by name */
 };
 
 /* Sets `reason` in each row of task->out (a failover page) whose secret must not be sent, and

@@ -68,12 +68,15 @@ static void delivery_overdue(struct waiter *waiter) {
 
 static struct inbound_context context_of(struct delivery *delivery) {
     const struct service *service = delivery->waiter.service;
+    /* Force is the choice of the sender's users, who have no rights here if it is isolated. */
+    const bool ignores_force =
+        service->keeps_names || peer_regions_is_isolated(service->regions, delivery->region);
 
     return (struct inbound_context){.region = service->region,
                                     .peer_region = delivery->region,
                                     .engine = service->engine,
                                     .keyring = service->keyring,
-                                    .keeps_names = service->keeps_names,
+                                    .keeps_names = ignores_force,
                                     .is_trusted =
                                         (service->identity_home != NULL || service->is_witness) &&
                                         peer_regions_trust(service->regions, delivery->region),

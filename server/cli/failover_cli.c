@@ -32,6 +32,7 @@ struct decision {
     const char *names, *all; /* the options that select some or all secrets: "keep", "keep-all" */
     const char *list, *operation;
     bool takes_force;
+    bool spares_kept;            /* `all` leaves out the secrets that the other region has kept */
     bool is_by_region;           /* secrets are sent in separate requests for each replica region */
     const char *verb, *sentence; /* printed before and after the count; see cli_sentence */
 };
@@ -64,6 +65,7 @@ static const struct decision return_decision = {
     .list = "ListPromotedSecrets",
     .operation = "ReturnSecrets",
     .takes_force = true,
+    .spares_kept = true,
     .verb = "Replicating",
     .sentence = " to {region}. To follow progress: redoubt region return {$region}"};
 
@@ -74,7 +76,7 @@ struct batch {
     struct buf lines;   /* the secrets of the next request */
     size_t n_lines;
     uint64_t n_done;
-    uint64_t n_given; /* deleted secrets whose names a replica from AWS may take over early */
+    uint64_t n_given; /* deleted secrets whose names a replica may take over early */
 };
 
 static bool is_chosen(const struct cli *cli, const struct decision *decision) {
@@ -166,6 +168,9 @@ static enum errc send_batch(struct cli *cli, struct batch *batch, struct err *er
     if (batch->decision->takes_force && arg_on(cli, "force")) {
         member_set(request, "force", json_true());
     }
+    if (batch->decision->spares_kept && batch->names == NULL) {
+        member_set(request, "spares_kept", json_true());
+    }
     buf_reset(&batch->lines);
     batch->n_lines = 0;
     code = server_retry(&cli->server, batch->decision->operation, request, &response, err);
@@ -177,7 +182,7 @@ static enum errc send_batch(struct cli *cli, struct batch *batch, struct err *er
             progress_clear();
             print(stderr, "redoubt: %s (%s): %s\n", member_text(row, "name"),
                   member_text(row, "account"), member_text(row, "reason"));
-            cli->status = EXIT_FAILURE;
+            cli->status = member_bool(row, "is_kept") ? cli->status : EXIT_FAILURE;
         }
     }
     return code;
@@ -244,8 +249,8 @@ static enum errc decide(struct cli *cli, const struct decision *decision, struct
     }
     if (!cli->is_json && batch.n_given > 0) {
         print(stdout,
-              "Scheduled %s for deletion in 30 days, or earlier if a replica from AWS takes the "
-              "name. Until then, RestoreSecret cancels a deletion.\n",
+              "Scheduled %s for deletion in 30 days, or earlier if a replica from AWS or an "
+              "isolated region takes the name. Until then, RestoreSecret cancels a deletion.\n",
               count_text(many, batch.n_given, "secret", "secrets"));
     }
     buf_fini(&batch.lines);
@@ -550,7 +555,7 @@ static enum errc list_promoted(struct cli *cli, struct err *err) {
                      : "\nThese secrets were promoted from {region}. To replace the secrets in "
                        "{region} with replicas of them:\n\n"
                        "    redoubt region return {$region} (--overwrite NAME,... | --all)\n\n"
-                       "--all includes the secrets that were kept in {region} with `redoubt region "
+                       "--all skips the secrets that were kept in {region} with `redoubt region "
                        "rejoin --keep`.",
                  NULL);
     if (has_failed) {
@@ -604,13 +609,14 @@ const struct command failover_commands[] = {
          "Run this in the region that promoted the secrets. Without --overwrite or --all, "
          "it lists them with the progress of their return. REGION keeps each overwritten "
          "secret for 30 days: see `redoubt overwritten list`.",
-     .args =
-         ARGS(OPERAND(ARG_REGION, "region", "REGION", "The region that has come back",
-                      .member = "region"),
-              OPT_SERVER, OPT_NAMES("overwrite", "Replace these secrets in REGION with replicas"),
-              OPT_ALL("all", "Replace all secrets that were promoted from REGION"),
-              OPT_SWITCH("force", "Replace them even if REGION cannot keep the old values"),
-              OPT_ONE_ACCOUNT, OPT_JSON),
+     .args = ARGS(
+         OPERAND(ARG_REGION, "region", "REGION", "The region that has come back",
+                 .member = "region"),
+         OPT_SERVER, OPT_NAMES("overwrite", "Replace these secrets in REGION with replicas"),
+         OPT_ALL("all",
+                 "Replace all secrets that were promoted from REGION, unless it has kept them"),
+         OPT_SWITCH("force", "Replace them even if REGION cannot keep the old values"),
+         OPT_ONE_ACCOUNT, OPT_JSON),
      .example = "us-east-1\nus-east-1 --overwrite app/db",
      .run = run_return},
     {0}};

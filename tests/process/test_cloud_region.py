@@ -296,7 +296,7 @@ def test_a_deleted_secret_keeps_its_name_until_it_is_given_away(place):
     here.restore_secret(SecretId=name)
     assert value_of(here, name) == "ours"
 
-    assert "earlier if a replica from AWS takes the name" in region_command(place.home, "rejoin", "--delete", name)
+    assert "earlier if a replica from AWS or an isolated region takes the name" in region_command(place.home, "rejoin", "--delete", name)
     eventually(lambda: here.describe_secret(SecretId=name).get("PrimaryRegion") == REGION, what="the replica of theirs")
     assert value_of(here, name) == "theirs again"
 

@@ -85,7 +85,8 @@ def test_lost_region(fresh):
     wait_in_sync(west, "app/1", [EAST])
     assert value(east, "app/1") == "west-1" and value(east, "app/0") == "app-0" and value(east, "app/2") == "app-2"
     assert east.describe_secret(SecretId="app/1")["PrimaryRegion"] == WEST
-    region_command(fresh, WEST, "return", EAST, "--all")
+    assert "--overwrite app/0" in region_command(fresh, WEST, "return", EAST, "--all")
+    region_command(fresh, WEST, "return", EAST, "--overwrite", "app/0")
     for i in range(5):
         wait_in_sync(west, f"app/{i}", [EAST])
         assert value(east, f"app/{i}") == f"west-{i}"

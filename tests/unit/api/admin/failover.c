@@ -266,6 +266,15 @@ static void test_each_is_told_how_it_went(void **state) {
     expect(200, "\"reason\":\"not now\"");
 }
 
+static void test_a_region_that_cannot_name_its_kept_secrets_is_spared(void **state) {
+    ask("POST", "/v1/return/send",
+        "{\"region\":\"eu-west-1\",\"secrets\":\"123456789012:a-AbCdEf\",\"spares_kept\":true}");
+    leader_is(OK, SELF);
+    answered(OK, 200, "{\"is_keeping\":true,\"secrets\":[]}");
+    assert_null(fake.proposal);
+    expect(409, "name the secrets with --overwrite");
+}
+
 static void test_what_is_not_listed_is_left_alone(void **state) {
     failover_is_listed = false;
     ask("POST", "/v1/stale/delete", NAMED);
@@ -395,6 +404,7 @@ int main(void) {
         T(test_forwarded_with_all_that_was_said),
         T(test_what_is_refused),
         T(test_each_is_told_how_it_went),
+        T(test_a_region_that_cannot_name_its_kept_secrets_is_spared),
         T(test_what_is_not_listed_is_left_alone),
         T(test_a_deletion_has_its_window),
         T(test_a_name_that_aws_gets),

@@ -305,7 +305,7 @@ static void test_answers_keep_their_members(void **state) {
          "region:s,role:s,sealed:b,snapshot:n,term:n,voter:b}"},
         {&failover_page_json,
          "{answers:b,complete_ms:n,grouped:n,groups:s,heard_ms:n,is_aws:b,may_omit_regions:b,"
-         "next:s,reached_by:s,secrets:[{account:s,changed_ms:n,is_given:b,lost:s,"
+         "next:s,reached_by:s,secrets:[{account:s,changed_ms:n,is_given:b,is_kept:b,lost:s,"
          "missed:n,name:s,promoted_ms:n,reason:s,region:s,replicas:s,revision:n,revision_there:n,"
          "status:s,suffix:s}],unknown_witness:s,unknown_witnesses:n,"
          "unreadable:{count:n,secrets:[{name:s,reason:s}]},waiting:n}",
@@ -527,7 +527,7 @@ static const struct pinned_op {
     {"DeleteStaleSecrets", "POST /v1/stale/delete", "{secrets:s!}", NULL},
     {"OverwriteLostChanges", "POST /v1/stale/send", "{region:s!,secrets:s!,force:b}", NULL},
     {"ListPromotedSecrets", "POST /v1/return/list", "{region:s!,after:s}", NULL},
-    {"ReturnSecrets", "POST /v1/return/send", "{region:s!,secrets:s!,force:b}", NULL},
+    {"ReturnSecrets", "POST /v1/return/send", "{region:s!,secrets:s!,force:b,spares_kept:b}", NULL},
     {"CreateFailoverGroup", "POST /v1/groups/create",
      "{group:s!,regions:s!,account:s,prefix:s,takes_keys:b,add_keys:s,fixed_regions:b,gathers:b,"
      "writer:s,keys:s,functions:s,acks:s,"
