@@ -268,7 +268,8 @@ static void test_each_is_told_how_it_went(void **state) {
 
 static void test_a_region_that_cannot_name_its_kept_secrets_is_spared(void **state) {
     ask("POST", "/v1/return/send",
-        "{\"region\":\"eu-west-1\",\"secrets\":\"123456789012:a-AbCdEf\",\"spares_kept\":true}");
+        "{\"region\":\"eu-west-1\",\"secrets\":\"123456789012:a/"
+        "b-c-AbCdEf\",\"spares_kept\":true}");
     leader_is(OK, SELF);
     answered(OK, 200, "{\"is_keeping\":true,\"secrets\":[]}");
     assert_null(fake.proposal);
