@@ -313,8 +313,7 @@ static bool is_ours(void *arg, const struct due *due) {
            group_lets_begin(&lookup);
 }
 
-/* A rotation that has begun since this node's start was either checked, or requested by a caller.
- */
+/* A rotation that has begun since this node started was checked, or requested by a caller. */
 static bool awaits_promotions(const struct look *look, const struct due *due) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     const Redoubt__RotationRun *run =
