@@ -31,6 +31,7 @@
  *
  * PREPARE runs again:
  *   - after a prerequisite command, or after a command that was prepared from outdated records;
+ *   - after the command has waited for other writes to the same records (api/write_turns.h);
  *   - after AWAIT_PROBE has checked that a rotation function can be called;
  *   - after AWAIT_REGION, with the response of another region that takes part in the write;
  *   - after AWAIT_READ, to confirm a refusal against current state;
@@ -76,6 +77,7 @@ struct telemetry;
 struct used_keys;
 struct watch_hub;
 struct watched_reads;
+struct write_turns;
 
 /* The findings of api/serving/vitals.h. Any thread may read them. */
 struct vitals {
@@ -134,6 +136,7 @@ struct service {
     struct throttle *_Atomic throttle;  /* NULL: no rate limits */
     struct policy_cache *policies;      /* caches compiled policies; may be NULL */
     struct first_reads *first_reads;    /* deduplicates LastAccessedDate writes; may be NULL */
+    struct write_turns *write_turns;    /* orders conflicting writes; may be NULL */
     struct used_keys *used_keys;        /* collects the uses of access keys; may be NULL */
     struct functions *functions;        /* the rotation functions; NULL: none can be called */
     struct event_hook *rotation_events; /* receives rotation events; may be NULL */

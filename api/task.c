@@ -149,7 +149,15 @@ enum errc task_submit(struct task *task, struct proposal *proposal, task_fn *the
     if (proposal == NULL) {
         return ERR_NO_MEMORY;
     }
-    waiter_propose(wait_for(task, proposal_back, then), &request->proposal, 1);
+    struct waiter *waiter = wait_for(task, proposal_back, then);
+
+    /* A task starts again after it has waited for its turn, so it must not have changed anything.
+     */
+    if (task->is_committed) {
+        waiter_propose(waiter, &request->proposal, 1);
+    } else {
+        waiter_propose_in_turn(waiter, proposal);
+    }
     return OK;
 }
 

@@ -6,6 +6,7 @@
 #include "api/request.h"
 #include "api/response.h"
 #include "api/sign_in_calls.h"
+#include "api/write_turns.h"
 #include "base/log.h"
 #include "base/wipe.h"
 
@@ -21,6 +22,10 @@ static void turn(struct waiter *waiter, waiter_fn *run) {
     while (waiter->is_back) {
         waiter->is_back = false;
         waiter->kind->resume(waiter);
+    }
+    if (waiter->write_turn != NULL && !(waiter->is_out && waiter->keeps_write_turn)) {
+        write_turn_leave(waiter->write_turn);
+        waiter->write_turn = NULL;
     }
     if (waiter->is_out || waiter->is_recording) {
         return;
@@ -134,6 +139,7 @@ void waiter_give_up(struct waiter *waiter) {
 static void begin(struct waiter *waiter, size_t n) {
     CHECK(!waiter->is_out && waiter->exchange != NULL);
     waiter->is_out = true;
+    waiter->keeps_write_turn = false;
     atomic_store(&waiter->n_out, n);
     if (waiter->timer == NULL) {
         waiter_timer(waiter, waiter->limit_ms, NULL);
@@ -204,6 +210,7 @@ void waiter_read(struct waiter *waiter) {
         waiter->is_back = true;
     } else {
         waiter_ask(waiter, TICKET_READ, 0);
+        waiter->keeps_write_turn = true;
     }
 }
 
@@ -215,6 +222,28 @@ void waiter_propose(struct waiter *waiter, struct proposal **proposals, size_t n
         given(waiter, node_propose(waiter->service->node, proposals[i]), &proposals[i]->code);
     }
     end_here(waiter);
+}
+
+static void on_write_turn(void *waiter) {
+    pass_on(waiter);
+}
+
+void waiter_propose_in_turn(struct waiter *waiter, struct proposal *proposal) {
+    struct write_turn *new_turn =
+        waiter->write_turn == NULL ? write_turn_new(waiter->service->write_turns, proposal) : NULL;
+
+    begin(waiter, 1);
+    waiter->keeps_write_turn = true;
+    if (new_turn != NULL) {
+        waiter->write_turn = new_turn;
+        if (!write_turn_enter(new_turn, on_write_turn, waiter)) {
+            proposal->code = ERR_OUTDATED;
+            return;
+        }
+    }
+    proposal->done_cb = on_proposal;
+    proposal->arg = waiter;
+    given(waiter, node_propose(waiter->service->node, proposal), &proposal->code);
 }
 
 void waiter_first_read(struct waiter *waiter, struct proposal *proposal) {

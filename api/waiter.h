@@ -24,6 +24,7 @@ struct majority_wait;
 struct service;
 struct sign_in_call;
 struct waiter;
+struct write_turn;
 typedef void waiter_fn(struct waiter *waiter);
 
 struct waiter_kind {
@@ -53,6 +54,8 @@ struct waiter {
     struct ticket ticket;      /* used by waiter_ask and waiter_read */
     struct audit_entry record; /* used by waiter_record */
     struct worker_task on_record;
+    struct write_turn *write_turn; /* owned; used by waiter_propose_in_turn */
+    bool keeps_write_turn;         /* the current wait does not end that turn */
 };
 
 /* Allocates `size` zeroed bytes for the handler's state, which the waiter frees later. If memory
@@ -81,6 +84,11 @@ void waiter_ask(struct waiter *waiter, enum ticket_kind kind, uint64_t deadline_
 void waiter_read(struct waiter *waiter);
 /* Waits for all proposals. Each gets its own result. No wait takes ownership of its arguments. */
 void waiter_propose(struct waiter *waiter, struct proposal **proposals, size_t n);
+/* Waits for one proposal, unless an earlier write depends on the same records (api/write_turns.h).
+ * Then nothing is proposed, and the owner resumes after that write with the proposal's `code` set
+ * to ERR_OUTDATED. The owner keeps its place while it waits only for proposals and read barriers.
+ */
+void waiter_propose_in_turn(struct waiter *waiter, struct proposal *proposal);
 /* Proposes an update of LastAccessedDate, or joins an identical one (api/first_reads.h). */
 void waiter_first_read(struct waiter *waiter, struct proposal *proposal);
 void waiter_change(struct waiter *waiter, struct node_change *change);

@@ -15,6 +15,7 @@
 #include "api/sign_in_calls.h"
 #include "api/status/telemetry.h"
 #include "api/watch_hub.h"
+#include "api/write_turns.h"
 #include "backup/manager/backup_manager.h"
 #include "base/folder.h"
 #include "base/log.h"
@@ -204,6 +205,7 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     service->signing_cache = signing_cache_new();
     service->policies = policy_cache_new();
     service->first_reads = first_reads_new();
+    service->write_turns = write_turns_new();
     service->used_keys = used_keys_new();
     service->currency = currency_new(service->world);
     service->recovery = recovery_new(service);
@@ -211,7 +213,8 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     service->watch_hub = watch_hub_new(service);
     if (service->scheduler == NULL || service->signing_cache == NULL || service->policies == NULL ||
         service->first_reads == NULL || service->used_keys == NULL || service->currency == NULL ||
-        service->recovery == NULL || service->group_monitor == NULL || service->watch_hub == NULL) {
+        service->recovery == NULL || service->group_monitor == NULL || service->watch_hub == NULL ||
+        service->write_turns == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
     code = administrators_open(service, err);
@@ -250,6 +253,7 @@ static void free_service(struct parts *parts) {
     recovery_free(service->recovery);
     currency_free(service->currency);
     first_reads_free(service->first_reads);
+    write_turns_free(service->write_turns);
     used_keys_free(service->used_keys);
     policy_cache_free(service->policies);
     signing_cache_free(service->signing_cache);
@@ -570,6 +574,7 @@ static void drain(struct parts *parts) {
     vitals_stop(parts->vitals);
     key_use_recorder_flush(&parts->service);
     http_server_drain(parts->http, SERVER_GRACE_MS);
+    write_turns_stop(parts->service.write_turns);
 }
 
 /* Subsystems start in this order and stop in reverse, so each may use those listed before it.

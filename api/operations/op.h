@@ -156,6 +156,9 @@ struct op_context {
     enum errc probe_code; /* OK if that function can be called */
     /* The value of op_command.made, for the function that builds the reply. */
     const void *made;
+    /* A WRITE sets this to a refusal of its command that only a concurrent change can cause. The
+     * pipeline treats that refusal like ERR_OUTDATED. */
+    enum errc outdated_code;
     const char *request_id;
     bool shares_identities;      /* [identity] home is set */
     struct used_keys *used_keys; /* the uses of access keys that this node has seen, or NULL */

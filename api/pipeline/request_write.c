@@ -200,7 +200,7 @@ enum step_result step_prepare(struct request *request) {
         waiter_probe(&request->waiter, &request->probe);
         return request_wait(request, AT_AWAIT_PROBE);
     }
-    waiter_propose(&request->waiter, &request->proposal, 1);
+    waiter_propose_in_turn(&request->waiter, request->proposal);
     return request_wait(request, AT_AWAIT_COMMIT);
 }
 
@@ -247,9 +247,16 @@ static enum step_result prerequisite_applied(struct request *request, enum errc 
     return prepare_again(request);
 }
 
+static bool is_outdated(const struct request *request, enum errc code) {
+    return code == ERR_OUTDATED || (code != OK && code == request->context.outdated_code);
+}
+
 enum step_result step_await_commit(struct request *request) {
     const struct proposal *proposal = request->proposal;
 
+    if (proposal->code == ERR_OUTDATED) { /* the request has waited for its turn */
+        return prepare_again(request);
+    }
     if (proposal->code != OK) {
         return not_committed(request, proposal->code);
     }
@@ -257,7 +264,8 @@ enum step_result step_await_commit(struct request *request) {
         request->has_passed_checks = !request->is_prerequisite;
         return request_await_primary(request);
     }
-    if (proposal->result->code == ERR_OUTDATED && request->outdated < LIMIT_OUTDATED) {
+    if (is_outdated(request, (enum errc)proposal->result->code) &&
+        request->outdated < LIMIT_OUTDATED) {
         request->outdated++;
         return prepare_again(request);
     }
