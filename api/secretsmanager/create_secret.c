@@ -1,9 +1,11 @@
 /* CreateSecret: creates a secret, optionally with its first version and replicas.
  *
  * prepare() chooses the suffix and the key, and encrypts the value. The state machine decides
- * whether the name is free, and whether the call repeats an earlier one. */
+ * whether the name is free, and whether a call with a value repeats an earlier one. A call without
+ * a value is recognized by the suffix (create_suffix.h). */
 #include "api/access/key_questions.h"
 #include "api/access/remote_keys.h"
+#include "api/secretsmanager/create_suffix.h"
 #include "api/secretsmanager/cross_account.h"
 #include "api/secretsmanager/op_group.h"
 
@@ -48,12 +50,16 @@ const struct op op_secretsmanager_create_secret = {
 
 /* Fails with ERR_CORRUPT if a record with this name exists but cannot be read. The command must
  * then not be proposed: applying it would halt the state machine, and so would every log replay. */
-static enum errc check_readable(struct op_context *context, const char *name) {
+static enum errc find_existing(struct op_context *context, const char *name,
+                               const Redoubt__Secret **ret) {
     Redoubt__Secret *secret = NULL;
     enum errc rc = view_secret(context->view, context->account, name, &secret);
 
-    redoubt__secret__free_unpacked(secret, NULL);
-    return rc == OK ? OK : err_default(context->err, rc);
+    if (rc != OK) {
+        return err_default(context->err, rc);
+    }
+    *ret = secret;
+    return secret == NULL || op_keep(context->arena, secret) ? OK : op_no_memory(context);
 }
 
 /* The questions to other regions name the ARN, so every preparation must choose the same suffix. */
@@ -113,41 +119,79 @@ static enum errc fill_for_group(struct op_context *context, const struct in *in,
                : rc;
 }
 
+/* A repetition proposes a command that changes nothing, so that its answer is confirmed like that
+ * of any write: by the region's log, and by the majority of a failover group. */
+static enum errc prepare_repetition(struct op_context *context, const Redoubt__Secret *secret,
+                                    struct op_command *ret) {
+    struct op_summary *summary = arena_alloc(context->arena, sizeof(*summary));
+    struct view_links links;
+
+    if (op_command_about(context, COMMAND_TAGS_SET, secret->name, secret->suffix, ret) == NULL) {
+        return op_no_memory(context);
+    }
+    enum errc rc = view_links(context->view, context->account, secret->name, &links);
+
+    if (rc != OK) {
+        return err_default(context->err, rc);
+    }
+    rc = op_describe_regions(context, secret, &links, summary);
+    view_links_free(&links);
+    ret->made = &summary->replication;
+    context->outdated_code = ERR_RESOURCE_NOT_FOUND;
+    return rc;
+}
+
+/* An explicit key is always checked. The default key is needed only to encrypt a value. */
+static enum errc use_key(struct op_context *context, struct op_value value,
+                         Redoubt__SecretCreate *create, struct op_command *ret) {
+    const char *key_id = NULL;
+    enum errc rc = value.bytes != NULL || create->kms_key_id != NULL
+                       ? op_resolve_key(context, create->kms_key_id, &key_id, ret)
+                       : OK;
+
+    if (rc != OK || key_id == NULL) {
+        return rc;
+    }
+    rc = value.bytes != NULL
+             ? op_seal(context, create->ref, create->token, key_id, value, &create->value)
+             : op_check_key(context, create->ref, key_id);
+    return create->kms_key_id != NULL ? op_named_key_outcome(context, key_id, rc) : rc;
+}
+
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
+    const Redoubt__Secret *existing = NULL;
     Redoubt__SecretCreate *create;
     struct op_value value;
-    const char *key_id = NULL;
+    bool is_repeated = false;
     enum errc rc = op_value_pick(context, in->token, in->string, in->binary, &value);
 
     if (rc == OK) {
-        rc = check_readable(context, in->name);
+        rc = find_existing(context, in->name, &existing);
     }
     if (rc != OK) {
         return rc;
     }
     create = op_command_about(context, COMMAND_SECRET_CREATE, in->name, new_suffix(context), ret);
     rc = create != NULL ? fill(context, in, create) : op_no_memory(context);
-    if (rc == OK && in->primary_arn != NULL) {
+    if (rc == OK && value.bytes == NULL) {
+        rc = create_suffix_derive(context, create, in->primary_arn, existing, &is_repeated);
+        /* An earlier try of this call may be in the log, and not yet in the state. */
+        context->outdated_code = existing == NULL ? ERR_RESOURCE_EXISTS : OK;
+    }
+    if (rc == OK && in->primary_arn != NULL && !is_repeated) {
         const struct copy_wish wish = {in->primary_arn, create->kms_key_id, excess_of(in)};
         return copy_prepare(context, &wish, ret);
     }
     if (rc == OK) {
         rc = fill_for_group(context, in, create, ret);
     }
+    if (rc == OK && is_repeated) {
+        return prepare_repetition(context, existing, ret);
+    }
     if (rc == OK) {
         rc = remote_keys_of_replicas(context, create->ref, create->targets, create->n_targets);
     }
-    /* An explicit key is always checked. The default key is needed only to encrypt a value. */
-    if (rc != OK || (value.bytes == NULL && create->kms_key_id == NULL)) {
-        return rc;
-    }
-    rc = op_resolve_key(context, create->kms_key_id, &key_id, ret);
-    if (rc != OK || key_id == NULL) {
-        return rc;
-    }
-    return value.bytes != NULL
-               ? op_seal(context, create->ref, in->token, key_id, value, &create->value)
-               : op_check_key(context, create->ref, key_id);
+    return rc == OK ? use_key(context, value, create, ret) : rc;
 }
 
 static enum errc reply(struct op_context *context, const void *in_any,
@@ -156,6 +200,9 @@ static enum errc reply(struct op_context *context, const void *in_any,
     struct op_changed *out = out_any;
     enum errc rc = op_replicas_reply(context, in, result, out);
 
+    if (context->made != NULL && out->replication.n == 0) { /* see prepare_repetition */
+        out->replication = *(const struct shape_list *)context->made;
+    }
     out->replication.present = in->regions.n > 0;
     return rc;
 }

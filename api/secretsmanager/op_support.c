@@ -14,6 +14,7 @@
 #include "storage/account_link.h"
 #include "storage/groups/owned_keys.h"
 #include "storage/lives.h"
+#include "storage/related_keys.h"
 #include "storage/vault.h"
 
 #include <inttypes.h>
@@ -278,6 +279,25 @@ enum errc op_check_key(struct op_context *context, const Redoubt__SecretRef *ref
         return rc;
     }
     return vault_check_key(context->keyring, context->view, &place, key_id, context->err);
+}
+
+enum errc op_named_key_outcome(struct op_context *context, const char *key_id, enum errc code) {
+    AUTO(key_release) Redoubt__Key *key = NULL;
+    char account[LIMIT_ACCOUNT + 1];
+    const char *id =
+        code == ERR_ENCRYPTION_FAILURE ? vault_key_of(context->account, key_id, account) : NULL;
+
+    if (id == NULL || view_key(context->view, account, id, &key) != OK || key == NULL) {
+        return code;
+    }
+    const Redoubt__Key *part =
+        key->region != NULL ? key_part_of(key, key_region_for_secrets(key, context->sealing_region))
+                            : key;
+
+    return part != NULL && part->state == REDOUBT__KEY_STATE__KEY_DISABLED
+               ? err_set(context->err, ERR_INVALID_PARAMETER,
+                         "The operation failed because the specified KMS key is disabled.")
+               : code;
 }
 
 enum errc op_seal_own(struct op_context *context, const Redoubt__SecretRef *ref,

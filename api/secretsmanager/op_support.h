@@ -94,6 +94,10 @@ MUSTCHECK enum errc op_seal_next(struct op_context *context, const Redoubt__Secr
 MUSTCHECK enum errc op_seal_own(struct op_context *context, const Redoubt__SecretRef *ref,
                                 const char *version_id, const char *key_id, struct op_value value,
                                 Redoubt__NewValue **ret);
+/* Returns `code`, the outcome of using the key that the request names. If that key is disabled,
+ * ERR_ENCRYPTION_FAILURE becomes AWS's ERR_INVALID_PARAMETER. `key_id` is from op_resolve_key. */
+MUSTCHECK enum errc op_named_key_outcome(struct op_context *context, const char *key_id,
+                                         enum errc code);
 
 /* --- Into commands ------------------------------------------------------------------------ */
 

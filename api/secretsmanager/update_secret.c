@@ -133,6 +133,9 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         return rc;
     }
     rc = op_resolve_key(context, in->kms_key_id != NULL ? named : secret->kms_key_id, &key_id, ret);
-    return rc == OK && key_id != NULL ? prepare_values(context, in, secret, value, key_id, update)
-                                      : rc;
+    if (rc != OK || key_id == NULL) {
+        return rc;
+    }
+    rc = prepare_values(context, in, secret, value, key_id, update);
+    return in->kms_key_id != NULL ? op_named_key_outcome(context, key_id, rc) : rc;
 }

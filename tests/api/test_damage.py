@@ -17,6 +17,7 @@ INTERNAL, TEXT = "InternalServiceError", "An error occurred on the server side."
 EF, DF = "EncryptionFailure", "DecryptionFailure"
 ENABLED, DISABLED, PENDING_DELETION = 1, 2, 3
 CANNOT_SEAL = "Secrets Manager can't encrypt the protected secret text using the provided KMS key"
+IS_DISABLED = "The operation failed because the specified KMS key is disabled."
 CANNOT_OPEN = "Secrets Manager can't decrypt the protected secret text using the provided KMS key"
 
 pytestmark = pytest.mark.skipif("REDOUBT_API_ENDPOINT" in os.environ, reason="changes the state behind the API: own regions only")
@@ -43,8 +44,13 @@ def made(behind):
 
 
 @pytest.fixture(scope="class", params=[DISABLED, PENDING_DELETION], ids=["disabled", "pending deletion"])
-def locked(request, behind, made):
-    behind.tamper_running("key-state", ACCOUNT, request.param)
+def state(request):
+    return request.param
+
+
+@pytest.fixture(scope="class")
+def locked(state, behind, made):
+    behind.tamper_running("key-state", ACCOUNT, state)
     yield behind.api()
     behind.tamper_running("key-state", ACCOUNT, ENABLED)
     for which, expected in (("default", "v"), ("custom", "w")):  # nothing is lost
@@ -55,17 +61,23 @@ def says(error, sentence):
     assert error.message.startswith(sentence) and error.status == 400
 
 
+def refuses_to_seal(api, state, operation, **params):
+    """AWS has another error if the request itself names a disabled key."""
+    code, sentence = ("InvalidParameterException", IS_DISABLED) if state == DISABLED and params.get("KmsKeyId") else (EF, CANNOT_SEAL)
+    says(api.refused(operation, code, ANY, **params), sentence)
+
+
 class TestLockedKeys:
     @rule("1.5.7")
     @pytest.mark.parametrize("key", ["default", "custom"])
     @pytest.mark.parametrize("operation", [
         pytest.param(op, marks=provokes(op, EF)) for op in ("CreateSecret", "PutSecretValue", "UpdateSecret")])
-    def test_no_key_to_seal_under(self, behind, locked, made, operation, key):
+    def test_no_key_to_seal_under(self, behind, state, locked, made, operation, key):
         if operation == "CreateSecret":
             params = {"Name": f"new-{key}-{new_token()}", "KmsKeyId": behind.kms_key if key == "custom" else None}
         else:
             params = {"SecretId": made[key]["Name"]}
-        says(locked.refused(operation, EF, ANY, SecretString="n", **params), CANNOT_SEAL)
+        refuses_to_seal(locked, state, operation, SecretString="n", **params)
         if operation == "CreateSecret":
             locked.refused("DescribeSecret", "ResourceNotFoundException", ANY, SecretId=params["Name"])
         else:
@@ -73,8 +85,8 @@ class TestLockedKeys:
 
     @rule("1.5.7", "3.4.update.7")
     @provokes("UpdateSecret", EF)
-    def test_a_change_to_a_key_that_cannot_seal(self, behind, locked, made):
-        says(locked.refused("UpdateSecret", EF, ANY, SecretId=made["default"]["Name"], KmsKeyId=behind.kms_key), CANNOT_SEAL)
+    def test_a_change_to_a_key_that_cannot_seal(self, behind, state, locked, made):
+        refuses_to_seal(locked, state, "UpdateSecret", SecretId=made["default"]["Name"], KmsKeyId=behind.kms_key)
         assert "KmsKeyId" not in locked.call("DescribeSecret", SecretId=made["default"]["Name"])
 
     @rule("3.3.13", "1.5.8")

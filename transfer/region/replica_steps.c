@@ -16,11 +16,13 @@ uint64_t writing_now_ms(const struct writing *writing) {
     return world_mono_ms(writing->write->world);
 }
 
-/* AWS reports an unknown KMS key as InvalidParameterException, so the message text is checked. */
+/* AWS reports an unknown or disabled KMS key as InvalidParameterException, so the message text is
+ * checked. */
 static bool is_about_key(const struct writing *writing, enum errc code) {
     return code == ERR_ENCRYPTION_FAILURE ||
            (code == ERR_INVALID_PARAMETER &&
-            strstr(writing->err->message, "invalid KMS key") != NULL);
+            (strstr(writing->err->message, "invalid KMS key") != NULL ||
+             strstr(writing->err->message, "KMS key is disabled") != NULL));
 }
 
 /* We do not know which error AWS returns for too many tags, so it is inferred from the tag

@@ -12,6 +12,7 @@
 #define KEY(id) ",\"KmsKeyId\":\"" id "\""
 #define CANNOT_ENCRYPT                                                                             \
     "Secrets Manager can't encrypt the protected secret text using the provided KMS key."
+#define IS_DISABLED "The operation failed because the specified KMS key is disabled."
 #define CANNOT_DECRYPT                                                                             \
     "Secrets Manager can't decrypt the protected secret text using the provided KMS key."
 
@@ -283,8 +284,8 @@ static void update_makes_the_default_key(void **state) {
     expect_text(bench, ID("s"), "v");
 }
 
-/* Section 5: unresolvable → InvalidParameterException; disabled → EncryptionFailure, also when no
- * value is given; nothing changes then. */
+/* Section 5: unresolvable or disabled → InvalidParameterException; to be deleted →
+ * EncryptionFailure, also when no value is given; nothing changes then. */
 static void unusable_keys_are_refused(void **state) {
     struct bench *bench = *state;
 
@@ -296,9 +297,9 @@ static void unusable_keys_are_refused(void **state) {
                   BAD_KEY); /* the bare name of an alias [rep] */
     bench_refused(bench, "UpdateSecret",
                   PUT("s", 2, ",\"Description\":\"d\",\"KmsKeyId\":\"alias/off\""),
-                  ERR_ENCRYPTION_FAILURE, CANNOT_ENCRYPT);
+                  ERR_INVALID_PARAMETER, IS_DISABLED);
     bench_refused(bench, "UpdateSecret", PUT("s", 2, VALUE("w") KEY("alias/off")),
-                  ERR_ENCRYPTION_FAILURE, CANNOT_ENCRYPT);
+                  ERR_INVALID_PARAMETER, IS_DISABLED);
     put_key(bench, "alias/off", REDOUBT__KEY_STATE__KEY_PENDING_DELETION);
     bench_refused(bench, "UpdateSecret", PUT("s", 2, KEY("alias/off")), ERR_ENCRYPTION_FAILURE,
                   CANNOT_ENCRYPT);
@@ -410,8 +411,8 @@ static void a_replica_takes_a_key(void **state) {
                   ERR_INVALID_PARAMETER, ON_REPLICA);
     bench_refused(bench, "UpdateSecret", PUT("s", 2, KEY("alias/none")), ERR_INVALID_PARAMETER,
                   BAD_KEY);
-    bench_refused(bench, "UpdateSecret", PUT("s", 2, KEY("alias/off")), ERR_ENCRYPTION_FAILURE,
-                  CANNOT_ENCRYPT);
+    bench_refused(bench, "UpdateSecret", PUT("s", 2, KEY("alias/off")), ERR_INVALID_PARAMETER,
+                  IS_DISABLED);
     bench->now_ms += 1000;
     bench_do(bench, "UpdateSecret", PUT("s", 2, KEY("")));
     expect_described(bench, "s", "KmsKeyId", NULL);
