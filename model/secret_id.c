@@ -150,6 +150,10 @@ bool secret_name_is_valid(const char *name) {
     return len > 0 && name[len] == '\0';
 }
 
+bool secret_name_can_exist(const char *name) {
+    return name[0] != '!' && strnlen(name, LIMIT_NAME + 1) <= LIMIT_NAME && is_id_text(name);
+}
+
 static void write_arn(char *out, size_t size, const char *partition, const char *region,
                       const char *account, const char *name, const char *suffix) {
     size_t len = format_text(out, size, "arn:%s:secretsmanager:%s:%s:secret:%s-%s", partition,

@@ -27,6 +27,8 @@ struct secret_id {
 MUSTCHECK enum errc secret_id_parse(const char *text, struct secret_id *ret, struct err *err);
 /* The characters a user may give to a new secret; '!' is for managed ones and refused (C-15). */
 bool secret_name_is_valid(const char *name);
+/* Also accepts the name of a secret that an AWS service manages, such as rds!db-1. */
+bool secret_name_can_exist(const char *name);
 /* arn:PARTITION:secretsmanager:REGION:ACCOUNT:secret:NAME-SUFFIX. Writes at most `size` bytes with
  * the NUL; CHECKs that it fits. */
 void secret_arn(char *out, size_t size, const char *region, const char *account, const char *name,

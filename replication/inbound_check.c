@@ -71,8 +71,8 @@ static bool all_in(const char *text, size_t len, const char *allowed) {
 }
 
 bool inbound_place_is_valid(const char *account, const char *name) {
-    return all_in(account, LIMIT_ACCOUNT, "0123456789") && name != NULL && name[0] != '\0' &&
-           strlen(name) <= LIMIT_NAME && secret_name_is_valid(name);
+    return all_in(account, LIMIT_ACCOUNT, "0123456789") && name != NULL &&
+           secret_name_can_exist(name);
 }
 
 bool inbound_suffix_is_valid(const char *suffix) {

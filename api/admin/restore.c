@@ -274,6 +274,7 @@ static enum errc plan_turn(struct task *task) {
         .is_dry_run = admin_how_has(in->how, "dry-run"),
         .takes_namesake = admin_how_has(in->how, "namesakes"),
         .forces_links = in->force.value,
+        .is_test_double = service->test != NULL,
     };
     enum errc code = OK;
 

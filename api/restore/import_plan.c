@@ -122,7 +122,8 @@ static bool is_sound(struct plan *plan) {
     struct policy *compiled = NULL;
     enum policy_fault fault = POLICY_SOUND;
 
-    if (!inbound_place_is_valid(plan->past->account, plan->then->name)) {
+    if (!inbound_place_is_valid(plan->past->account, plan->then->name) ||
+        !(plan->context->is_test_double || secret_name_is_valid(plan->then->name))) {
         plan_refuse(plan, "A secret cannot have this name. Use only letters, digits and /_+=.@-");
         return false;
     }

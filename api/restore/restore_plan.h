@@ -31,6 +31,7 @@ struct restore_context {
     bool is_dry_run;     /* encrypt nothing, and produce no commands */
     bool takes_namesake; /* allow writing into a different secret with the same name */
     bool forces_links;   /* let replicas overwrite secrets with the same name in their regions */
+    bool is_test_double; /* an import may create names of managed secrets, such as rds!db-1 */
 };
 
 /* A version that a command writes, for the audit record. */

@@ -236,3 +236,14 @@ def test_a_signal_ends_the_wait_for_a_pipe(tmp_path):
     with subprocess.Popen([BINARY, "dev", "--test", "--port", "0", "--seed", tmp_path / "pipe"]) as process, open(tmp_path / "pipe", "w"):
         process.terminate()
         assert process.wait(60) == -signal.SIGTERM
+
+
+def test_a_seed_can_have_secrets_that_aws_manages(tmp_path):
+    text = "secrets:\n  rds!db-1: one\n  events!connection/1: {value: two, replicas: all}\nfailover_groups:\n  rds: {prefix: rds}\n"
+    with launch(tmp_path, text, regions=TWO) as instance:
+        arn = instance.client().describe_secret(SecretId="rds!db-1")["ARN"]
+        assert value(instance, arn) == "one"
+        assert [value(instance, name, TWO[1]) for name in ("rds!db-1", "events!connection/1")] == ["one", "two"]
+        instance.client(TWO[1]).put_secret_value(SecretId="rds!db-1", SecretString="rotated")
+        assert value(instance, arn) == "rotated"
+        assert refusal(instance.client().create_secret, Name="rds!db-2") == "ValidationException"

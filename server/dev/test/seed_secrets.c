@@ -456,7 +456,7 @@ static bool read_secret(struct seed_reader *reader, const struct raw_json *key,
             reader, key, "this secret's value is empty, and empty values cannot be stored%s",
             reader->is_yaml ? ". If a value begins with # or &, put it in quotes" : "");
     }
-    if (strlen(name) > LIMIT_NAME || !secret_name_is_valid(name)) {
+    if (!secret_name_can_exist(name)) {
         return seed_fail(reader, key,
                          "the name of a secret must have 1 to %d letters, digits and /_+=.@-",
                          LIMIT_NAME);
