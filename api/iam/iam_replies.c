@@ -1,5 +1,6 @@
 #include "api/iam/iam_replies.h"
 
+#include "api/iam/aws_policy_uses.h"
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_resources.h"
 
@@ -85,10 +86,9 @@ void iam_entry_out(struct op_context *context, const Redoubt__DirectoryEntry *en
             (struct opt_int){.present = true, .value = entry->role->max_session_seconds};
     } else if (from.kind == DIRECTORY_POLICY) {
         const Redoubt__ManagedPolicy *policy = entry->policy;
-        const bool is_own = iam_policy_is_own(policy); /* use of AWS policies is not tracked */
         ret->version = iam_version_id(context, policy->default_version);
-        ret->attachments = (struct opt_int){.present = is_own, .value = policy->attachments};
-        ret->boundaries = (struct opt_int){.present = is_own, .value = policy->boundaries};
+        ret->attachments = op_int(policy->attachments);
+        ret->boundaries = op_int(policy->boundaries);
         ret->is_attachable = (struct opt_bool){.present = true, .value = true};
         ret->description = policy->description;
         ret->changed = op_time(policy->has_changed_ms, policy->changed_ms);
@@ -165,10 +165,26 @@ static enum errc show(struct op_context *context, const Redoubt__DirectoryEntry 
     return code == OK ? op_done(context) : code;
 }
 
+static enum errc show_of_aws(struct op_context *context, const struct iam_request *in,
+                             const struct aws_policy_uses *uses, struct iam_reply *out) {
+    Redoubt__DirectoryEntry *entry = NULL;
+    const enum errc code = iam_policy_find(context, NULL, in->arn, &entry);
+
+    if (code != OK) {
+        return code;
+    }
+    aws_policy_uses_fill(uses, in->arn, entry->policy);
+    return show(context, entry, out);
+}
+
 enum errc iam_get(struct op_context *context, const void *in, void *out) {
     struct iam_resource resource;
     enum errc code = iam_find(context, in, &resource);
 
+    if (code == OK && resource.kind == DIRECTORY_POLICY &&
+        !iam_policy_is_own(resource.entry->policy)) {
+        return aws_policy_uses_count(context, in, out, show_of_aws);
+    }
     code = code == OK ? show(context, resource.entry, out) : code;
     return code == OK && resource.kind == DIRECTORY_ROLE
                ? iam_role_last_used(context, resource.entry, ((struct iam_reply *)out)->entity)

@@ -1,8 +1,8 @@
 /* Lists an account's users, groups, roles or managed policies in name order.
  *
  * ListPolicies returns the AWS managed policies after the account's own. The pagination Marker is
- * the last name listed, or "aws/INDEX" once the listing has reached the AWS policies. Use of AWS
- * policies is not tracked, so the filters OnlyAttached and PolicyUsageFilter never match them. */
+ * the last name listed, or "aws/INDEX" once the listing has reached the AWS policies. */
+#include "api/iam/aws_policy_uses.h"
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
@@ -31,8 +31,13 @@ static bool is_wanted(const void *request, const Redoubt__DirectoryEntry *entry)
     return !in->only_attached.value || policy->attachments > 0 || policy->boundaries > 0;
 }
 
-static enum errc show_of_aws(struct op_context *context, const struct iam_request *in, size_t from,
-                             struct iam_reply *out) {
+static bool is_at_aws(const struct iam_request *in) {
+    return in->marker != NULL && strncmp(in->marker, OF_AWS, strlen(OF_AWS)) == 0;
+}
+
+static enum errc show_of_aws(struct op_context *context, const struct iam_request *in,
+                             const struct aws_policy_uses *uses, struct iam_reply *out) {
+    const size_t from = is_at_aws(in) ? strtoul(in->marker + strlen(OF_AWS), NULL, 10) : 0;
     struct iam_entity *items = out->list.items;
     enum errc code = OK;
 
@@ -45,11 +50,15 @@ static enum errc show_of_aws(struct op_context *context, const struct iam_reques
             break;
         }
         code = arn != NULL ? iam_policy_find(context, NULL, arn, &entry) : op_no_memory(context);
+        if (code == OK) {
+            aws_policy_uses_fill(uses, arn, entry->policy);
+        }
         if (code == OK && is_wanted(in, entry)) {
             iam_entry_out(context, entry, true, &items[out->list.n++]);
         }
     }
-    return code;
+    out->is_truncated = op_bool(out->marker != NULL);
+    return code == OK ? op_done(context) : code;
 }
 
 static enum errc list(struct op_context *context, enum directory_kind kind,
@@ -61,8 +70,7 @@ static enum errc list(struct op_context *context, enum directory_kind kind,
                                     .arg = in};
     const char *scope = in->scope != NULL ? in->scope : "All";
     const bool has_aws = kind == DIRECTORY_POLICY && strcmp(scope, "Local") != 0;
-    const bool is_behind = kind == DIRECTORY_POLICY && in->marker != NULL &&
-                           strncmp(in->marker, OF_AWS, strlen(OF_AWS)) == 0;
+    const bool is_behind = kind == DIRECTORY_POLICY && is_at_aws(in);
     enum errc code;
 
     if (!is_behind && strcmp(scope, "AWS") != 0) {
@@ -73,8 +81,7 @@ static enum errc list(struct op_context *context, enum directory_kind kind,
         code = op_done(context);
     }
     if (code == OK && out->marker == NULL && has_aws) {
-        size_t from = is_behind ? strtoul(in->marker + strlen(OF_AWS), NULL, 10) : 0;
-        code = show_of_aws(context, in, from, out);
+        return aws_policy_uses_count(context, in, out, show_of_aws);
     }
     out->is_truncated = (struct opt_bool){.present = true, .value = out->marker != NULL};
     return code == OK ? op_done(context) : code;

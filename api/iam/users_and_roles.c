@@ -67,6 +67,19 @@ const struct op op_iam_create_user = IAM_OP(
     .errors =
         ERRS(ERR_IAM_LIMIT_EXCEEDED, ERR_ENTITY_EXISTS, ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT),
     .prepare = create_user, .reply = iam_reply_entry);
+/* AWS shows MaxSessionDuration only when the role is read. */
+static enum errc reply_new_role(struct op_context *context, const void *in,
+                                const Redoubt__Result *result, void *out) {
+    const enum errc code = iam_reply_entry(context, in, result, out);
+
+    if (code == OK) {
+        struct iam_entity *role = ((struct iam_reply *)out)->entity;
+
+        role->max_session.present = false;
+    }
+    return code;
+}
+
 const struct op op_iam_create_role = IAM_OP(
     "CreateRole", "Create a role", .class = OP_WRITE,
     .iam_besides = BESIDES({.action = "iam:TagRole", .member = "Tags"}), .target = iam_target_new,
@@ -77,7 +90,7 @@ const struct op op_iam_create_role = IAM_OP(
     .out = IAM_OUT_ONE("Role", &iam_role_shape),
     .errors = ERRS(ERR_IAM_LIMIT_EXCEEDED, ERR_INVALID_INPUT, ERR_ENTITY_EXISTS,
                    ERR_IAM_MALFORMED_POLICY, ERR_NO_SUCH_ENTITY),
-    .prepare = create_role, .reply = iam_reply_entry);
+    .prepare = create_role, .reply = reply_new_role);
 
 /* An account that is defined in the credentials file has no creation date. This function finds a
  * substitute: the creation date of the region or, failing that, of the root key. */

@@ -33,7 +33,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     if (code != OK) {
         return code;
     }
-    out->key_id = key->id;
+    out->key_id = kms_named_arn(context, in, key->id);
     out->enabled = (struct opt_bool){.present = true, .value = kms_next_rotation(key, &next_ms)};
     if (out->enabled.value) {
         out->days = (struct opt_int){
@@ -47,5 +47,5 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         *(pending->on_demand ? &out->started : &out->next) =
             op_time(pending->on_demand || out->enabled.value, pending->started_ms);
     }
-    return OK;
+    return op_done(context);
 }

@@ -1,5 +1,9 @@
-/* ListAliases: lists the account's aliases in this region, or one key's aliases, sorted by name. */
+/* ListAliases: lists the account's aliases in this region, or one key's aliases, sorted by name.
+ *
+ * An alias's record has no dates, so both dates are the creation date of its key. */
 #include "api/kms/op_kms.h"
+#include "state/commands/state.h"
+#include "storage/related_keys.h"
 
 #include <string.h>
 
@@ -12,7 +16,9 @@ enum { LIMIT_USUAL = 50 };
 #define ENTRY(X)                                                                                   \
     OP_PLAIN(X, STR, name, "AliasName")                                                            \
     OP_PLAIN(X, STR, arn, "AliasArn")                                                              \
-    OP_PLAIN(X, STR, key_id, "TargetKeyId")
+    OP_PLAIN(X, STR, key_id, "TargetKeyId")                                                        \
+    OP_PLAIN(X, TIME, created, "CreationDate")                                                     \
+    OP_PLAIN(X, TIME, updated, "LastUpdatedDate")
 
 #define OUT(X)                                                                                     \
     OP_OF(X, LIST, aliases, "Aliases", part_shape)                                                 \
@@ -39,6 +45,7 @@ struct walk {
 static bool add_alias(void *arg, const char *alias, const char *key_id) {
     struct walk *walk = arg;
     struct op_context *context = walk->page.context;
+    AUTO(key_release) Redoubt__Key *key = NULL;
     struct part *entry;
 
     if (walk->key_id != NULL && strcmp(walk->key_id, key_id) != 0) {
@@ -47,13 +54,18 @@ static bool add_alias(void *arg, const char *alias, const char *key_id) {
     if (kms_page_skips(&walk->page, context->account, key_id, NULL)) {
         return walk->page.code == OK;
     }
-    entry = kms_page_add(&walk->page);
+    walk->page.code = view_key(context->view, context->account, key_id, &key);
+    entry = walk->page.code == OK ? kms_page_add(&walk->page) : NULL;
     if (entry == NULL) {
         return false;
     }
     *entry = (struct part){.name = arena_strdup(context->arena, alias),
                            .arn = kms_alias_arn(&walk->named, alias),
                            .key_id = arena_strdup(context->arena, key_id)};
+    if (key != NULL) {
+        (void)key_select(key, kms_region(context));
+        entry->created = entry->updated = op_time(key->has_created_ms, key->created_ms);
+    }
     walk->page.name = entry->name;
     return !context->arena->failed;
 }

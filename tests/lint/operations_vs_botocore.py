@@ -185,7 +185,6 @@ KMS_NOT_HERE = {  # Replies lack these members, because asymmetric and external 
     "Rotations." + member for member in
     ("ValidTo", "KeyMaterialState", "KeyMaterialDescription", "ExpirationModel", "ImportState")
 } | {"CiphertextForRecipient",  # requests for it are refused
-     "Aliases.CreationDate", "Aliases.LastUpdatedDate",  # no dates are kept of aliases
      "Grants.GranteeServicePrincipal", "Grants.RetiringServicePrincipal", "Grants.Constraints.SourceArn"}  # grants to services are refused
 
 # Operations whose permission has another name; kms:ReEncryptTo is the other one that it needs.

@@ -99,7 +99,8 @@ def test_a_user_as_terraform_has_it(iam):
 
 def test_a_role_as_terraform_has_it(iam):
     role = iam.create_role(RoleName="deploy", AssumeRolePolicyDocument=json.dumps(TRUST), Description="für alle", Tags=TAGS)["Role"]
-    assert role["AssumeRolePolicyDocument"] == TRUST and role["MaxSessionDuration"] == 3600
+    assert role["AssumeRolePolicyDocument"] == TRUST and "MaxSessionDuration" not in role
+    assert iam.get_role(RoleName="deploy")["Role"]["MaxSessionDuration"] == 3600
     iam.put_role_policy(RoleName="deploy", PolicyName="own", PolicyDocument=json.dumps(READ))
     iam.attach_role_policy(RoleName="deploy", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess")
     iam.update_role(RoleName="deploy", Description="", MaxSessionDuration=43200)
@@ -207,3 +208,25 @@ def test_identities_outlive_a_kill(running, iam):
     running.start()
     assert iam.get_user(UserName="kept")["User"]["UserName"] == "kept"
     iam.delete_user(UserName="kept")
+
+
+def test_the_uses_of_a_policy_of_aws_are_counted(iam):
+    arn = "arn:aws:iam::aws:policy/ReadOnlyAccess"
+
+    def counts():
+        policy = iam.get_policy(PolicyArn=arn)["Policy"]
+        listed = [row for row in iam.list_policies(Scope="AWS", OnlyAttached=True)["Policies"] if row["Arn"] == arn]
+        return policy["AttachmentCount"], policy["PermissionsBoundaryUsageCount"], [row["AttachmentCount"] for row in listed]
+    assert counts() == (0, 0, [])
+    iam.create_user(UserName="counted", PermissionsBoundary=arn)
+    iam.create_group(GroupName="counted")
+    iam.create_role(RoleName="counted", AssumeRolePolicyDocument=json.dumps(TRUST))
+    iam.attach_group_policy(GroupName="counted", PolicyArn=arn)
+    iam.attach_role_policy(RoleName="counted", PolicyArn=arn)
+    assert counts() == (2, 1, [2])
+    iam.detach_group_policy(GroupName="counted", PolicyArn=arn)
+    iam.detach_role_policy(RoleName="counted", PolicyArn=arn)
+    iam.delete_user(UserName="counted")
+    iam.delete_group(GroupName="counted")
+    iam.delete_role(RoleName="counted")
+    assert counts() == (0, 0, [])

@@ -100,11 +100,14 @@ def test_what_terraform_does(running):
     found = kms.describe_key(KeyId=key)["KeyMetadata"]
     assert (found["KeyState"], found["Description"], found["MultiRegion"], found["KeyManager"]) == ("Enabled", "tf", False, "CUSTOMER")
     assert json.loads(kms.get_key_policy(KeyId=key, PolicyName="default")["Policy"]) == json.loads(policy)
-    assert kms.get_key_rotation_status(KeyId=key)["KeyRotationEnabled"] is True
+    answers = []  # Debian's model lacks the member KeyId
+    kms.meta.events.register("after-call.kms.GetKeyRotationStatus", lambda http_response, **_: answers.append(json.loads(http_response.content)))
+    assert kms.get_key_rotation_status(KeyId=key)["KeyRotationEnabled"] is True and answers[0]["KeyId"] == found["Arn"]
     assert kms.list_resource_tags(KeyId=key)["Tags"] == [{"TagKey": "a", "TagValue": "b"}]
     kms.create_alias(AliasName="alias/tf", TargetKeyId=key)
     aliases = [row for page in kms.get_paginator("list_aliases").paginate() for row in page["Aliases"]]
-    assert {"AliasName": "alias/tf", "AliasArn": f"arn:aws:kms:{EAST}:{ACCOUNT}:alias/tf", "TargetKeyId": key} in aliases
+    assert {"AliasName": "alias/tf", "AliasArn": f"arn:aws:kms:{EAST}:{ACCOUNT}:alias/tf", "TargetKeyId": key,
+            "CreationDate": found["CreationDate"], "LastUpdatedDate": found["CreationDate"]} in aliases
 
     kms.update_key_description(KeyId=key, Description="changed")
     kms.tag_resource(KeyId=key, Tags=[{"TagKey": "a", "TagValue": "c"}])
@@ -126,7 +129,8 @@ def test_secrets_under_a_key(running):
     kms.disable_key(KeyId=one)
     assert error_of(secrets.get_secret_value, SecretId="app/db") == DECRYPTION
     assert error_of(secrets.put_secret_value, SecretId="app/db", SecretString="v2")[0] == "EncryptionFailure"
-    assert error_of(secrets.create_secret, Name="app/late", KmsKeyId=one)[0] == "EncryptionFailure"
+    assert error_of(secrets.create_secret, Name="app/late", KmsKeyId=one) == (
+        "InvalidParameterException", "The operation failed because the specified KMS key is disabled.")
     kms.enable_key(KeyId=one)
     assert secrets.get_secret_value(SecretId="app/db")["SecretString"] == "v1"
 

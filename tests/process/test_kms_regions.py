@@ -256,7 +256,7 @@ def test_a_rotation_waits_for_a_region_that_is_away(cluster):
     kms_client(cluster, A).enable_key_rotation(KeyId=key)
     assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == {"KeyId": arn(key, A)}
     eventually(lambda: "OnDemandRotationStartDate" in call(cluster, B, "GetKeyRotationStatus", KeyId=key), every=0.1, what="the new material")
-    assert call(cluster, B, "GetKeyRotationStatus", KeyId=key) == call(cluster, A, "GetKeyRotationStatus", KeyId=key)
+    assert call(cluster, B, "GetKeyRotationStatus", KeyId=key) == call(cluster, A, "GetKeyRotationStatus", KeyId=key) | {"KeyId": arn(key, B)}
     assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == "ConflictException"
     assert [version_of(encrypt(cluster, region, key)) for region in (A, B)] == [1, 1] and not events(cluster, A, "RotateKey", key)
     eventually(lambda: failing_seconds(cluster, A, C), every=0.1, what="a lasting failure")

@@ -16,6 +16,7 @@ INTENDED = [
     ("options of region (add|remove|pause|resume).*", "--json", "0.2.0 parsed this, but refused it except for `list`."),
     ("redoubt version --json", ".*:null", "The recorded program was built from an archive, so it knows no commit."),
     ("members of ListRegions", r"reply\.regions\[\]\.state", "The manual listed this member, but no server ever sent it."),
+    ("audit .* CreateRole", r"\.responseElements\.role\.maxSessionDuration:.*", "AWS's reply to CreateRole lacks this member."),
 ]
 
 
