@@ -2,6 +2,7 @@
 #include "api/admin/overwrite_guard.h"
 
 #include "api/admin/admin.h"
+#include "base/shell.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "storage/origin.h"
@@ -192,14 +193,14 @@ static void heed_objection(const struct task *task, const struct objection *obje
         (void)snprintf(row->reason, sizeof(row->reason),
                        "It was skipped, because %s keeps an independent secret of this name. To "
                        "replace that secret: redoubt region return %s --overwrite %s",
-                       overwrite->region, overwrite->region, row->ref.name);
+                       overwrite->region, SHELL(overwrite->region), SHELL(row->ref.name));
     } else if (objection->needs_consent) {
         (void)snprintf(
             row->reason, sizeof(row->reason),
             "%s is isolated, so %s has to consent by deleting its secret. Then repeat the "
             "return. A kept or unrelated secret must be deleted without a recovery window. For a "
             "former primary, run in %s: redoubt region rejoin --delete %s",
-            task->service->region, overwrite->region, overwrite->region, row->ref.name);
+            task->service->region, overwrite->region, overwrite->region, SHELL(row->ref.name));
     }
 }
 
