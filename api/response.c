@@ -49,6 +49,10 @@ static void headers_write(char out[HEADERS_MAX], const struct response *response
         len += format_text(out + len, HEADERS_MAX - len, MEMBER_POSITION_HEADER ": %s\r\n",
                            response->position);
     }
+    if (response->same_as != NULL) {
+        len += format_text(out + len, HEADERS_MAX - len, MEMBER_SAME_HEADER ": %s\r\n",
+                           response->same_as);
+    }
     if (response->is_stale) {
         len +=
             format_text(out + len, HEADERS_MAX - len,
@@ -59,7 +63,7 @@ static void headers_write(char out[HEADERS_MAX], const struct response *response
         len += format_text(out + len, HEADERS_MAX - len, "x-redoubt-consistency: %s\r\n",
                            response->consistency);
     }
-    CHECK(len < HEADERS_MAX); /* a UUID, a name of err.def, a region, a position and numbers */
+    CHECK(len < HEADERS_MAX); /* a UUID, a name of err.def, regions, a position and numbers */
 }
 
 static void http_form(const struct response *response, const char *headers,

@@ -28,6 +28,7 @@ struct response {
     uint64_t behind_ms;        /* UINT64_MAX: not known */
     bool delays_retry;         /* SDKs should wait until a balancer has noticed this node's state */
     const char *position;      /* MEMBER_POSITION_HEADER, or NULL */
+    const char *same_as;       /* MEMBER_SAME_HEADER, or NULL */
     bool is_xml;
     bool is_plain_json;  /* instead of XML */
     const uint8_t *body; /* JSON, or XML */

@@ -14,7 +14,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-enum { HTTP_PATH = 1024, HTTP_ASKED = 128, HTTP_ASKED_MAX = 2 };
+enum { HTTP_PATH = 1024, HTTP_ASKED = 128, HTTP_ASKED_MAX = 3 };
 
 struct http_url {
     bool is_https;

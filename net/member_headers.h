@@ -17,8 +17,14 @@ enum { MEMBER_REFUSAL_STATUS = 504 };
 #define MEMBER_POSITION_HEADER "x-redoubt-position"
 enum { MEMBER_POSITION_ID = 16 };
 
+/* A read with this header finds a secret only if the region that the header names has the same
+ * secret, and no mere namesake. The response then repeats the header, so that a client can tell
+ * that the server has checked it. MEMBER_EVERY_REGION stands for all regions of the deployment. */
+#define MEMBER_SAME_HEADER  "x-redoubt-same-as"
+#define MEMBER_EVERY_REGION "*"
+
 /* This member of an error's JSON names a region that answers, if the request's own region is lost
  * and the request has had no effect. */
-#define MEMBER_ALTERNATIVE "reachable_region"
+#define MEMBER_ALTERNATIVE  "reachable_region"
 
 #endif

@@ -21,10 +21,11 @@ struct signed_call {
     bool wants_json;                      /* asks for JSON in place of the Query protocol's XML */
     bool is_long_poll;                    /* see struct http_call */
     bool needs_current, wants_position;   /* these add the headers of net/member_headers.h */
+    const char *same_as;                  /* the value of MEMBER_SAME_HEADER, or NULL */
 };
 
-/* The indexes of two response headers in http_answer.asked. */
-enum { SIGNED_CALL_BEHIND, SIGNED_CALL_POSITION };
+/* The indexes of the response headers in http_answer.asked. */
+enum { SIGNED_CALL_BEHIND, SIGNED_CALL_POSITION, SIGNED_CALL_SAME };
 
 /* The results and errors are those of http_call. */
 MUSTCHECK enum errc signed_call(const struct signed_call *call, const struct sigv4_signer *signer,

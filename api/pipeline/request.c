@@ -277,6 +277,7 @@ static void send_success(const struct request *request, struct exchange *exchang
         .group_outcome = request_group_outcome(request, outcome),
         .consistency = request_consistency_header(request),
         .position = request->position,
+        .same_as = request->same_as,
         .is_stale = request->is_stale,
         .applied = request->applied,
         .age_ms = request->age_ms,

@@ -128,6 +128,7 @@ struct request {
     uint64_t group_stamp;        /* the position of that write in the group's change log */
     bool has_automatic_failover; /* the group of the request's secret fails over by itself */
     const char *position;        /* in the arena, or NULL; see request_member.h */
+    const char *same_as;         /* in the arena, or NULL; see request_namesake.h */
     enum consistency consistency;
     enum read_reach reach;
     struct dependencies *dependencies; /* in the arena, or NULL; see request_majority.h */

@@ -14,6 +14,7 @@
 #include "api/routing/request_groups.h"
 #include "api/routing/request_majority.h"
 #include "api/routing/request_member.h"
+#include "api/routing/request_namesake.h"
 #include "base/metrics.h"
 #include "net/test_controls.h"
 #include "replication/identities/directory_news.h"
@@ -477,6 +478,7 @@ static enum errc run_in_view(struct request *request, const struct view *view) {
     }
     code = code == OK && request->reach == REACH_REFUSED ? request_refuse_read(request) : code;
     code = code == OK ? request_check_list(request, view) : code;
+    code = code == OK ? request_refuse_namesake(request, view) : code;
     code = code == OK ? request->op->read(&request->context, request->in, request->out) : code;
     if (code == OK && request->is_in_group) {
         code = request_find_position(request, view);

@@ -31,6 +31,21 @@ def test_reads_a_lagging_replica_when_the_primary_dies(redoubt: Redoubt, client:
     assert client.get("app/db") == "s1"
 
 
+def test_reads_a_replica_that_was_promoted_meanwhile(redoubt: Redoubt, client: FailoverClient) -> None:
+    redoubt.kill(US)
+    redoubt.client(EU).stop_replication_to_replica(SecretId="app/db")
+    redoubt.client(EU).put_secret_value(SecretId="app/db", SecretString="s2")
+    assert client.get("app/db") == "s2"
+
+
+def test_does_not_take_an_unrelated_secret_of_the_same_name(redoubt: Redoubt, client: FailoverClient) -> None:
+    for region in (US, EU):
+        redoubt.client(region).create_secret(Name="app/local", SecretString=region)
+    redoubt.inject("InternalServiceError", region=US)
+    with pytest.raises(botocore.exceptions.ClientError, match="InternalServiceError"):
+        client.get("app/local")
+
+
 @pytest.mark.parametrize("code", ["ThrottlingException", "InternalServiceError"])
 def test_fails_over_and_back(redoubt: Redoubt, client: FailoverClient, code: str) -> None:
     redoubt.inject(code, region=US, count=1)

@@ -269,6 +269,7 @@ struct sending {
     const struct endpoint *endpoint;
     struct http_call how;
     const char *region;
+    const char *same_as; /* the secret must be the one that this region has, or NULL */
     bool is_fallback;
     unsigned round;
 };
@@ -279,10 +280,42 @@ static bool reads_value(const struct calling *calling) {
     return target != NULL && strcmp(target, "secretsmanager.GetSecretValue") == 0;
 }
 
+/* The next probe decides the region anew, so that the first endpoint counts when it is back. */
+static void forget_region(struct calling *calling, const struct sending *sending) {
+    struct app_client *client = calling->client;
+
+    calling->failed_round[sending->endpoint - client->settings.endpoints.all] = sending->round + 1;
+    calling->region[0] = client->settings.region[0] = '\0';
+    client->is_region_guessed = false;
+}
+
+/* A server of a former release does not confirm a replica, and is treated as if it had none. */
+static enum errc refuse_namesake(struct calling *calling, const struct sending *sending,
+                                 struct err *err) {
+    if (strcmp(sending->same_as, MEMBER_EVERY_REGION) != 0) {
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "%s did not answer, and %s has no such secret or version that is known to be "
+            "a replica. To read a secret of %s itself, use its name and --region %s",
+            calling->region, sending->region, sending->region, sending->region);
+    }
+    (void)err_set(err, ERR_UNAVAILABLE,
+                  "no region is set, and the first endpoint, which would decide it, does not "
+                  "answer. %s has no such secret or version that all regions are known to share. "
+                  "If you mean that region, use --region %s, or set AWS_REGION",
+                  sending->region, sending->region);
+    forget_region(calling, sending);
+    return ERR_UNAVAILABLE;
+}
+
 static enum errc take_response(struct calling *calling, const struct sending *sending,
                                const struct http_answer *answer, json_t *json, struct err *err) {
     const char *behind_ms = answer->asked[SIGNED_CALL_BEHIND];
 
+    if (sending->same_as != NULL &&
+        strcmp(answer->asked[SIGNED_CALL_SAME], sending->same_as) != 0) {
+        return refuse_namesake(calling, sending, err);
+    }
     if (reads_value(calling) &&
         !secret_order_admits(calling->request->body, json, answer->asked[SIGNED_CALL_POSITION],
                              behind_ms[0] == '\0') &&
@@ -326,10 +359,8 @@ static enum errc read_response(struct calling *calling, const struct sending *se
                       answer->status);
     } else if (answer->status >= 500 || refusal.code == ERR_THROTTLING) {
         (void)err_set(err, ERR_UNAVAILABLE, "%s", message);
-    } else if (sending->is_fallback && refusal.code == ERR_RESOURCE_NOT_FOUND) {
-        (void)err_set(err, ERR_UNAVAILABLE,
-                      "%s did not answer, and %s has no such secret or version", calling->region,
-                      sending->region);
+    } else if (sending->same_as != NULL && refusal.code == ERR_RESOURCE_NOT_FOUND) {
+        (void)refuse_namesake(calling, sending, err);
     } else {
         (void)err_set(err, refusal.code, "%s", message);
     }
@@ -375,7 +406,8 @@ static enum errc post(struct calling *calling, const struct sending *sending,
         .wants_json = request->form != NULL,
         .is_long_poll = request->wait_ms > 0,
         .needs_current = sending->round < calling->n_strict_rounds && !sending->is_fallback,
-        .wants_position = reads_value(calling)};
+        .wants_position = reads_value(calling),
+        .same_as = sending->same_as};
     const uint64_t began_ms = world_mono_ms(world_system());
     struct http_answer answer = {.status = 0};
     enum errc code;
@@ -511,11 +543,17 @@ static enum errc attempt_call(void *arg, const struct endpoint_attempt *attempt,
         (sending.is_fallback || calling->request->is_local) && is_foreign(calling, endpoint)
             ? endpoint->region
             : calling->region;
+    if (json_object_get(calling->request->body, "SecretId") != NULL) {
+        sending.same_as = app_client_origin(client).is_region_guessed ? MEMBER_EVERY_REGION
+                          : sending.is_fallback                       ? calling->region
+                                                                      : NULL;
+    }
     code = send_signed(calling, &sending, err);
     if (code != ERR_UNAVAILABLE) {
         copy_region(client->signed_region, sending.region);
         client->is_fallback = sending.is_fallback;
-    } else if (calling->may_fall_back && !sending.is_fallback && is_foreign(calling, endpoint)) {
+    } else if (calling->may_fall_back && !sending.is_fallback && calling->region[0] != '\0' &&
+               is_foreign(calling, endpoint)) {
         copy_region(calling->no_route, endpoint->region);
     }
     return code;

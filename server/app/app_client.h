@@ -4,7 +4,8 @@
  * A request is signed for the client's region at whichever endpoint answers. A node of another
  * region forwards it, or answers it as a member of a failover group. If that fails everywhere, a
  * read falls back to the other regions of the list, and is signed for them, so that it finds their
- * replicas. A write never falls back, so it cannot create or change a namesake in another region.
+ * replicas. That region must confirm that its secret is no mere namesake (MEMBER_SAME_HEADER). A
+ * write never falls back, so it cannot create or change a namesake in another region.
  *
  * The client moves on after a refused connection, a timeout, a 5xx or throttling, and never after
  * another refusal. It stays with the endpoint that answered. Credentials are renewed before they
@@ -83,8 +84,8 @@ struct app_request {
  *
  * ERR_UNAVAILABLE means that no endpoint answered or that the call was cancelled. A later call may
  * succeed, and a write may have taken effect. A refusal has the errc of its AWS name, such as
- * ERR_RESOURCE_NOT_FOUND or ERR_ACCESS_DENIED, and the server's message. A secret that is missing
- * only in a fallback region gives ERR_UNAVAILABLE. ERR_MISSING_AUTHENTICATION means that no
+ * ERR_RESOURCE_NOT_FOUND or ERR_ACCESS_DENIED, and the server's message. A secret of which
+ * a fallback region has no replica gives ERR_UNAVAILABLE. ERR_MISSING_AUTHENTICATION means that no
  * credentials could be obtained. */
 MUSTCHECK enum errc app_call(struct app_client *client, const struct app_request *request,
                              json_t **ret, struct err *err);
@@ -96,7 +97,8 @@ struct app_origin {
     bool is_fallback;   /* the client's own region did not answer */
     bool is_behind;     /* the region that has answered is not current */
     /* No region was set and the first endpoint did not answer, so another endpoint decided. Writes
-     * and reads with `has_no_fallback` are then refused. */
+     * and reads with `has_no_fallback` are then refused, and other reads find only a secret that
+     * all regions share. */
     bool is_region_guessed;
     /* The call's long polls have broken off after this time, as at a balancer's idle timeout, or
      * this is 0. It is set after an error too. */

@@ -121,10 +121,13 @@ struct listing {
     void *arg;
 };
 
-/* Sends cli->request once for each page. A NextToken works only in the region that issued it. */
+/* Sends cli->request once for each page. A NextToken works only in the region that issued it.
+ * Another region's list of secrets cannot stand in for the list of the caller's region. */
 static enum errc each_row(struct cli *cli, struct app_client *client, const struct listing *listing,
                           struct err *err) {
-    struct app_request request = {.target = listing->target, .body = cli->request};
+    struct app_request request = {.target = listing->target,
+                                  .body = cli->request,
+                                  .has_no_fallback = member_get(cli->request, "SecretId") == NULL};
     char region[LIMIT_REGION_NAME + 1];
     enum errc code;
 

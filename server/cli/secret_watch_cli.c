@@ -49,7 +49,8 @@ static void print_event(struct cli *cli, const struct secret_watch_event *event,
 }
 
 /* After its first event the command outlasts outages, but a refusal always ends it. */
-static enum errc follow(struct cli *cli, struct secret_watch *watch, const atomic_bool *is_stopped,
+static enum errc follow(struct cli *cli, const struct app_client *client,
+                        struct secret_watch *watch, const atomic_bool *is_stopped,
                         struct err *err) {
     bool has_begun = false, was_polling = false, was_down = false;
 
@@ -74,6 +75,10 @@ static enum errc follow(struct cli *cli, struct secret_watch *watch, const atomi
             print(stderr, "redoubt: the server offers no change feed, so this command polls\n");
         }
         was_polling = secret_watch_is_polling(watch);
+        /* Another region's changes may concern unrelated secrets that have the same names. */
+        const struct app_origin origin = app_client_origin(client);
+
+        event.is_reset = event.is_reset || origin.is_fallback || origin.is_region_guessed;
         print_event(cli, &event, secret_watch_cursor(watch));
         if (fflush(cli->out) != 0) {
             return err_set(err, ERR_IO, "cannot write to standard output");
@@ -97,7 +102,7 @@ static enum errc run_watch(struct cli *cli, struct err *err) {
     options.ids = (const char *const *)arg_words(cli, "secret", &options.n_ids);
     enum errc code = app_client_open(cli, options.is_cancelled, &client, err);
     code = code == OK ? secret_watch_new(client, &options, &watch, err) : code;
-    return code == OK ? follow(cli, watch, options.is_cancelled, err) : code;
+    return code == OK ? follow(cli, client, watch, options.is_cancelled, err) : code;
 }
 
 const struct command secret_watch_commands[] = {

@@ -60,7 +60,7 @@ def test_the_python_examples_and_the_other_snippets(tmp_path, nowhere):
     write(tmp_path, *(name for name in TESTS if name != "test_failover.py"))
     readme, = (block for block in page.blocks((ROOT / "README.md").read_text()) if block[0].startswith("def test_"))
     (tmp_path / "test_readme.py").write_text("\n".join(readme) + "\n")
-    assert "11 passed" in run(sys.executable, "-m", "pytest", "-q", cwd=tmp_path, **UNINSTALLED)
+    assert "13 passed" in run(sys.executable, "-m", "pytest", "-q", cwd=tmp_path, **UNINSTALLED)
 
 
 def test_the_testcontainers_recipe_with_a_stand_in(tmp_path, nowhere):

@@ -3,12 +3,15 @@ import contextlib
 import http.client
 import http.server
 import json
+import subprocess
 import threading
 
 import pytest
 
+from administrator import make_user
 from app_commands import refusal, run, without
-from cluster import ACCOUNT, Cluster, eventually, wait_in_sync
+from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_in_sync
+from test_agent import REFUSED, Agent
 from timing import within
 
 EAST, WEST = "us-east-1", "eu-west-1"
@@ -94,8 +97,10 @@ def test_a_guessed_region_is_named_and_never_written(regions, nowhere):
     west = regions.client(WEST)
     arn = west.create_secret(Name="namesake", SecretString='{"a": "west"}')["ARN"]
     env = {**without(listing(regions, nowhere, regions.endpoint(WEST)), "AWS_DEFAULT_REGION"), "VISUAL": "sed -i s/west/lost/"}
-    done = run(env, "secret", "get", "namesake#a")
-    assert done.stdout == b"west" and WEST.encode() in done.stderr
+    done = run(env, "secret", "get", "both")
+    assert done.stdout == b"1" and WEST.encode() in done.stderr
+    assert f"use --region {WEST}" in refusal(env, "secret", "get", "namesake#a", "--timeout", "2")
+    assert run(env, "secret", "get", "namesake#a", "--region", WEST).stdout == b"west"
     for words in ("put new", "put namesake", "put namesake#a", "edit namesake", "delete namesake", "delete namesake --without-recovery"):
         assert "use --region" in refusal(env, "secret", *words.split(), data=b"lost"), words
     assert west.get_secret_value(SecretId=arn)["SecretString"] == '{"a": "west"}'
@@ -157,6 +162,73 @@ def test_reads_fall_back_to_a_replica_and_writes_do_not(regions):
     assert "stray" not in [row["Name"] for row in regions.client(WEST).list_secrets()["SecretList"]]
 
 
+def test_a_single_region_needs_no_name(nowhere):
+    with Cluster([EAST]) as cluster:
+        cluster.start().client(EAST).create_secret(Name="only", SecretString="1")
+        assert run(without(listing(cluster, nowhere, cluster.endpoint(EAST)), "AWS_DEFAULT_REGION"), "secret", "get", "only").stdout == b"1"
+
+
+@pytest.fixture(scope="module")
+def lost():
+    """EAST is lost. WEST has secrets of every kind of kinship with it, and a user who may only call GetSecretValue."""
+    with Cluster([EAST, WEST]) as cluster:
+        east, west = cluster.start().client(EAST), cluster.client(WEST)
+        allowed = {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}}
+        key = make_user(cluster.config(EAST), ACCOUNT, "reader", {"read": allowed})
+        for name in ("replica", "promoted", "independent"):
+            east.create_secret(Name=name, SecretString="east", AddReplicaRegions=[{"Region": WEST}])
+            wait_in_sync(east, name, [WEST])
+        for name in ("namesake", "blocked"):
+            east.create_secret(Name=name, SecretString="east")
+        west.create_secret(Name="namesake", SecretString="unrelated")
+        for name, value in (("primary", "west"), ("blocked", "unrelated")):
+            west.create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": EAST}])
+        wait_in_sync(west, "primary", [EAST])
+        west.stop_replication_to_replica(SecretId="independent")
+        west.put_secret_value(SecretId="independent", SecretString="unrelated")
+        cluster.root = listing(cluster, f"{EAST}={cluster.endpoint(EAST)}", f"{WEST}={cluster.endpoint(WEST)}")
+        cluster.reader = {**cluster.root, "AWS_ACCESS_KEY_ID": key[0], "AWS_SECRET_ACCESS_KEY": key[1]}
+        probe = cluster.client(WEST, access_key=key[0], secret_key=key[1])
+        probe.meta.events.register("before-sign", lambda request, **_: request.headers.add_header("x-redoubt-same-as", EAST))
+
+        def is_settled():
+            """WEST knows the user, and has told EAST of the promotion."""
+            try:
+                probe.get_secret_value(SecretId="independent")
+            except probe.exceptions.ClientError as error:
+                return error.response["Error"]["Code"] == "ResourceNotFoundException"
+            return False
+        eventually(is_settled, what="a promoted secret that counts as independent")
+        cluster.kill(EAST)
+        west.stop_replication_to_replica(SecretId="promoted")
+        west.put_secret_value(SecretId="promoted", SecretString="west")
+        yield cluster
+
+
+@pytest.mark.parametrize("name, value", [("replica", b"east"), ("primary", b"west"), ("promoted", b"west")])
+def test_a_limited_user_falls_back_to_the_same_secret(lost, name, value):
+    assert run(lost.reader, "run", "--env", f"PW={name}", "--", "printenv", "PW").stdout == value + b"\n"
+
+
+@pytest.mark.parametrize("name", ["namesake", "blocked", "independent"])
+def test_no_program_starts_with_an_unrelated_secret(lost, name):
+    for options in ((), ("--watch",)):
+        done = subprocess.run([BINARY, "run", "--timeout", "2", *options, "--env", f"PW={name}", "--", "printenv", "PW"], env=lost.reader,
+                              capture_output=True, text=True, timeout=60)
+        assert done.returncode != 0 and done.stdout == "" and f"--region {WEST}" in done.stderr, done
+    assert run(lost.reader, "secret", "get", name, "--region", WEST).stdout == b"unrelated"
+
+
+def test_no_other_command_takes_an_unrelated_secret(lost):
+    for words in ("get namesake", f"get arn:aws:secretsmanager:{EAST}:{ACCOUNT}:secret:namesake", "show namesake", "history namesake", "list"):
+        assert "all endpoints have failed" in refusal(lost.root, "secret", *words.split(), "--timeout", "1"), words
+    with Agent(lost.reader, "--endpoint", lost.reader["REDOUBT_ENDPOINTS"], "--timeout", "2") as agent:
+        assert agent.load("a.service", "replica", "namesake") == [b"east", REFUSED]
+    cursor = json.loads(run(lost.root, "secret", "watch", "namesake", "--region", WEST, "--once", "--json", "--cursor", "0").stdout)["cursor"]
+    lost.client(WEST).put_secret_value(SecretId="namesake", SecretString="unrelated")
+    assert run(lost.root, "secret", "watch", "namesake", "--once", "--cursor", cursor).stdout == b"Reset\n"
+
+
 @pytest.mark.slow
 def test_a_failover_group_is_written_after_its_primary_is_lost():
     with Cluster([EAST, WEST]) as cluster:
@@ -168,6 +240,8 @@ def test_a_failover_group_is_written_after_its_primary_is_lost():
         cluster.kill(EAST)
         done = run(env, "secret", "get", "app/db#a")
         assert done.stdout == b"1" and b"did not answer" not in done.stderr, "a member answers, and no replica"
+        unnamed = without(env, "AWS_DEFAULT_REGION")
+        assert run(unnamed, "secret", "get", "app/db#a").stdout == b"1", "all regions are members, so the region need not be known"
         run({**env, "AWS_DEFAULT_REGION": WEST}, "failover", "--to", WEST, "--group", "all", "--accept-data-loss")
         run(env, "secret", "put", "app/db#b", data=b"2")
         assert json.loads(run(env, "secret", "get", "app/db").stdout) == {"a": "1", "b": "2"}
