@@ -35,7 +35,10 @@ static void write_text(struct buf *out, const void *data, size_t len) {
 
     for (size_t i = 0; i < len;) {
         size_t n = json_text_sequence(bytes + i, len - i);
-        const char *escape = n == 0 ? "\xEF\xBF\xBD" : escape_of(bytes[i]);
+        /* XML also excludes U+FFFE and U+FFFF. */
+        const bool is_excluded =
+            n == 3 && bytes[i] == 0xEF && bytes[i + 1] == 0xBF && bytes[i + 2] >= 0xBE;
+        const char *escape = n == 0 || is_excluded ? "\xEF\xBF\xBD" : escape_of(bytes[i]);
 
         if (escape != NULL) {
             buf_append_str(out, escape);
