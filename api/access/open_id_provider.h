@@ -5,7 +5,7 @@
 
 #include "storage/directory.h"
 
-enum { OPEN_ID_PROVIDER_ID = 64 };
+enum { OPEN_ID_PROVIDER_ID = 64, OPEN_ID_PROVIDERS_MAX = 100 /* in an account */ };
 
 /* Computes the id of a provider's directory entry. `url` must not include "https://". */
 void open_id_provider_id(const char *url, char out[OPEN_ID_PROVIDER_ID + 1]);

@@ -68,10 +68,6 @@ enum errc iam_check_document(struct op_context *context, enum policy_use use, co
                          quota, max);
 }
 
-enum errc iam_check_trust(struct op_context *context, const char *document) {
-    return check_document(context, POLICY_OF_ROLE, document, true);
-}
-
 bool iam_policy_is_own(const Redoubt__ManagedPolicy *policy) {
     return strcmp(policy->account, AWS_ACCOUNT) != 0;
 }

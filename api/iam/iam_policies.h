@@ -10,9 +10,6 @@
  * (context->pending), principals need not exist yet, because a later change may create them. */
 MUSTCHECK enum errc iam_check_document(struct op_context *context, enum policy_use use,
                                        const char *document, size_t max, const char *quota);
-/* Checks a trust policy, including that its principals exist. Call it after all pending changes
- * have been prepared. Error: ERR_IAM_MALFORMED_POLICY. */
-MUSTCHECK enum errc iam_check_trust(struct op_context *context, const char *document);
 /* Returns the size that quotas apply to, which excludes white space. */
 size_t iam_document_size(const char *document);
 

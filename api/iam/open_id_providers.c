@@ -7,7 +7,7 @@
 
 #define HTTPS "https://"
 
-enum { PROVIDERS_MAX = 100, CLIENTS_MAX = 100, THUMBPRINTS_MAX = 5 };
+enum { CLIENTS_MAX = 100, THUMBPRINTS_MAX = 5 };
 
 static bool thumbprint_matches(const char *text) {
     return text[strspn(text, "0123456789abcdefABCDEF")] == '\0';
@@ -91,16 +91,18 @@ static bool count_one(struct op_context *context, void *arg, const Redoubt__Dire
 
 static enum errc check_room(struct op_context *context) {
     size_t count = 0;
-    const struct iam_walk walk = {
-        .kind = DIRECTORY_OPEN_ID_PROVIDER, .max = PROVIDERS_MAX, .show = count_one, .arg = &count};
+    const struct iam_walk walk = {.kind = DIRECTORY_OPEN_ID_PROVIDER,
+                                  .max = OPEN_ID_PROVIDERS_MAX,
+                                  .show = count_one,
+                                  .arg = &count};
     const char *last;
     enum errc code = iam_walk(context, &walk, &last);
 
-    return code != OK || count < PROVIDERS_MAX
+    return code != OK || count < OPEN_ID_PROVIDERS_MAX
                ? code
                : err_set(context->err, ERR_IAM_LIMIT_EXCEEDED,
                          "Cannot exceed quota for OpenIdConnectProvidersPerAccount: %d",
-                         PROVIDERS_MAX);
+                         OPEN_ID_PROVIDERS_MAX);
 }
 
 static enum errc create(struct op_context *context, const void *in_any, struct op_command *ret) {
@@ -181,7 +183,7 @@ static enum errc get(struct op_context *context, const void *in, void *out_any) 
 }
 
 struct page {
-    struct iam_entity items[PROVIDERS_MAX];
+    struct iam_entity items[OPEN_ID_PROVIDERS_MAX];
     size_t n;
 };
 
@@ -194,8 +196,10 @@ static bool show(struct op_context *context, void *arg, const Redoubt__Directory
 
 static enum errc list(struct op_context *context, const void *in, void *out) {
     struct page *page = arena_alloc(context->arena, sizeof(*page));
-    const struct iam_walk walk = {
-        .kind = DIRECTORY_OPEN_ID_PROVIDER, .max = PROVIDERS_MAX, .show = show, .arg = page};
+    const struct iam_walk walk = {.kind = DIRECTORY_OPEN_ID_PROVIDER,
+                                  .max = OPEN_ID_PROVIDERS_MAX,
+                                  .show = show,
+                                  .arg = page};
     const char *last;
     enum errc code = page != NULL ? iam_walk(context, &walk, &last) : op_no_memory(context);
 

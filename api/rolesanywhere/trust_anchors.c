@@ -123,7 +123,9 @@ static enum errc set_source(struct op_context *context, const struct source *sou
                        "the trust anchor could see. Send only the certificates of the CA.");
     }
     anchor->certificates = op_lend(data->certificates);
-    return pki_bundle_check(data->certificates, context->now_ms, context->err);
+    /* `redoubt apply` checks the expiry itself (api/iam/apply/identity_anywhere.c). */
+    return pki_bundle_check(data->certificates, context->pending == NULL ? context->now_ms : 0,
+                            context->err);
 }
 
 static void drop_notification(Redoubt__TrustAnchor *anchor, const char *event) {

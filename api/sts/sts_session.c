@@ -144,7 +144,8 @@ enum errc sts_narrow(struct op_context *context, const char *account, const char
         if (code != OK) {
             return err_default(context->err, code);
         }
-        if (document == NULL) {
+        /* `redoubt apply` checks this itself, because the policy may be in the same file. */
+        if (document == NULL && context->pending == NULL) {
             return err_set(context->err, ERR_VALIDATION, "The policy %s does not exist.", arn);
         }
         session->policy_arns[session->n_policy_arns++] = iam_arn_stored(context, arn);

@@ -1,6 +1,7 @@
 """One file describes a deployment (docs/apply.md): settings, failover groups and Roles Anywhere, in YAML or as `export --all` prints it."""
 import json
 import pathlib
+import random
 import subprocess
 import textwrap
 
@@ -12,6 +13,8 @@ from administrator import make_user
 from certificates import Certificate
 from cluster import ACCOUNT, BINARY, Cluster
 from groups import EAST, EUROPE, WEST
+from random_identities import Identities
+from seed import SEED
 
 PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/apply.md").read_text()
 AUTHORITY = Certificate("CN=Example CA", is_ca=True)
@@ -60,6 +63,48 @@ def test_the_example_is_applied_once_and_its_export_rebuilds_a_deployment(cluste
         assert export(other) == whole
         arns = [one.client(EAST, service="rolesanywhere").list_trust_anchors()["trustAnchors"][0]["trustAnchorArn"] for one in (cluster, other)]
         assert arns[0] == arns[1]
+
+
+@pytest.mark.parametrize("size", [0, 1 << 20], ids=["in one commit", "in parts"])
+def test_whatever_the_api_accepts_survives_export_and_apply(size):
+    print(f"REDOUBT_SEED={SEED}")
+    with Cluster([EAST]) as source, Cluster([EAST]) as target:
+        Identities(source.start(), EAST, random.Random(SEED + size)).add(4, size)
+        text = groups.run(source, EAST, "export", "--all").stdout
+        assert len(json.dumps(json.loads(text), ensure_ascii=False, separators=(",", ":")).encode()) > size
+        assert len(json.loads(text)["accounts"][ACCOUNT]["open_id_providers"]) == 4
+        apply(target.start(), text, "--dry-run", status=3)
+        apply(target, text)
+        assert export(target) == json.loads(text)
+        for one in (source, target):
+            assert apply(one, text, "--prune") == "nothing changes\n"
+
+
+def test_only_an_export_may_name_what_is_gone(cluster):
+    gone = f"arn:aws:iam::{ACCOUNT}:user/gone"
+    role = {"trust": {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": gone}}}}
+    assert "Invalid principal" in apply(cluster, {"accounts": {ACCOUNT: {"roles": {"orphan": role}}}}, status=1)
+    apply(cluster, {"accounts": {ACCOUNT: {"roles": {"orphan": {**role, "absent_principals": [gone]}}}}}, "--dry-run", status=3)
+    expired = {"certificates": Certificate("CN=Former CA", is_ca=True, days=(-9, -1)).pem}
+    orphan = {"managed_policies": [f"arn:aws:iam::{ACCOUNT}:policy/gone"]}
+    for section, resource, message in (("trust_anchors", expired, "have expired"), ("profiles", orphan, "policy/gone")):
+        assert message in apply(cluster, anywhere(**{section: {"named": resource}}), status=1)
+        apply(cluster, anywhere(**{section: {"01234567-0123-0123-0123-0123456789ab": resource}}), "--dry-run", status=3)
+
+
+def test_a_provider_follows_its_description(cluster):
+    def change(wanted, *options, **expected):
+        return apply(cluster, {"accounts": {"111122223333": {"open_id_providers": wanted}}}, *options, **expected)
+    assert "+ open-id-provider id.invalid/a" in change({"id.invalid/a": {"client_ids": ["a", "b"], "tags": {"k": "v"}}, "id.invalid/b": {}})
+    wanted = {"id.invalid/a": {"client_ids": ["b", "c"], "thumbprints": ["0" * 40]}}
+    assert "- open-id-provider id.invalid/b" in change(wanted, "--prune")
+    assert apply(cluster, {"accounts": {"111122223333": {}}}, "--prune") == "nothing changes\n"
+    assert export(cluster)["accounts"]["111122223333"] == {"open_id_providers": wanted}
+    assert "without https://" in change({"https://id.invalid": {}}, status=1)
+    assert "list of strings" in change({"id.invalid/a": {"client_ids": "a"}}, status=1)
+    assert "at most 100" in change({f"id.invalid/{n}": {} for n in range(100)}, status=1)
+    change({"id.invalid/a": None})
+    assert "111122223333" not in export(cluster)["accounts"]
 
 
 def test_a_group_follows_its_description(cluster):

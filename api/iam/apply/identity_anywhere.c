@@ -2,6 +2,7 @@
 
 #include "api/rolesanywhere/anywhere_resource.h"
 #include "base/wipe.h"
+#include "crypto/pki/pki_trust.h"
 #include "model/json_guard.h"
 
 #include <string.h>
@@ -34,18 +35,6 @@ static json_t *with(json_t *object, const char *member, json_t *value) {
     return NULL;
 }
 
-static json_t *texts_of(char *const *texts, size_t n) {
-    json_t *array = json_array();
-
-    for (size_t i = 0; i < n; i++) {
-        if (json_array_append_new(array, json_string(texts[i])) != 0) {
-            json_decref(array);
-            return NULL;
-        }
-    }
-    return array;
-}
-
 static json_t *describe_profile(json_t *out, const Redoubt__AnywhereProfile *profile) {
     const char *policy = profile->session_policy;
     json_t *mappings = json_object();
@@ -53,12 +42,12 @@ static json_t *describe_profile(json_t *out, const Redoubt__AnywhereProfile *pro
     for (size_t i = 0; i < profile->n_mappings; i++) {
         const Redoubt__AttributeMapping *mapping = profile->mappings[i];
 
-        mappings =
-            with(mappings, mapping->field, texts_of(mapping->specifiers, mapping->n_specifiers));
+        mappings = with(mappings, mapping->field,
+                        identity_texts(mapping->specifiers, mapping->n_specifiers));
     }
-    out = with(out, "roles", texts_of(profile->role_arns, profile->n_role_arns));
+    out = with(out, "roles", identity_texts(profile->role_arns, profile->n_role_arns));
     out = with(out, "managed_policies",
-               texts_of(profile->managed_policy_arns, profile->n_managed_policy_arns));
+               identity_texts(profile->managed_policy_arns, profile->n_managed_policy_arns));
     if (policy != NULL) {
         out = with(out, "session_policy", json_guard_load(policy, strlen(policy), 0, NULL));
     }
@@ -158,7 +147,7 @@ static enum errc put(struct identity_steps *steps, const struct list *list, cons
     if (!json_is_object(json_object_get(whole, "tags"))) {
         return identity_fail(steps, ERR_MALFORMED, "\"tags\" must be an object.");
     }
-    if (policy != NULL && identity_document(steps, policy, &text) != OK) {
+    if (policy != NULL && identity_document(steps, policy, false, &text) != OK) {
         return steps->err->code;
     }
     json_t *request =
@@ -270,6 +259,30 @@ static enum errc remove_one(struct identity_steps *steps, const struct list *lis
     return call(steps, list->delete, json_pack("{s:s}", list->id_member, id), NULL);
 }
 
+static const json_t *if_changed(const json_t *former, const json_t *whole, const char *member) {
+    const json_t *value = json_object_get(whole, member);
+
+    return json_equal(value, json_object_get(former, member)) == 0 ? value : NULL;
+}
+
+/* Makes the checks that a stored resource can fail later: its certificates expire, and its managed
+ * policies can be deleted. The operations leave these checks to this function. */
+static enum errc check_usable(struct identity_steps *steps, const json_t *former,
+                              const json_t *whole) {
+    const char *bundle = json_string_value(if_changed(former, whole, "certificates"));
+    const json_t *arns = if_changed(former, whole, "managed_policies");
+    struct err why;
+    enum errc code = OK;
+
+    if (bundle != NULL && pki_bundle_check(bundle, steps->ground->now_ms, &why) != OK) {
+        return identity_fail(steps, why.code, "%s", why.message);
+    }
+    for (size_t i = 0; code == OK && i < json_array_size(arns); i++) {
+        code = identity_check_policy(steps, json_string_value(json_array_get(arns, i)));
+    }
+    return code;
+}
+
 /* Takes the resource out of `present`. */
 static enum errc apply_one(struct identity_steps *steps, const struct list *list, json_t *present,
                            const char *key, json_t *wanted) {
@@ -293,6 +306,10 @@ static enum errc apply_one(struct identity_steps *steps, const struct list *list
         return OK;
     }
     code = put(steps, list, id, whole);
+    /* A new resource with a given id comes from an export, and is recreated as it was. */
+    if (code == OK && (former != NULL || strcmp(key, id) != 0)) {
+        code = check_usable(steps, former, whole);
+    }
     if (code == OK) {
         identity_note(steps, former != NULL ? "~" : "+", list->word, name_of(whole),
                       list_differences(steps, former, whole));

@@ -14,13 +14,11 @@ enum { PAGE_BYTES = 256 * 1024 }; /* soft: of entries */
 static const enum directory_kind kinds[] = {
     DIRECTORY_ACCOUNT,      DIRECTORY_POLICY,           DIRECTORY_GROUP,
     DIRECTORY_ROLE,         DIRECTORY_INSTANCE_PROFILE, DIRECTORY_USER,
-    DIRECTORY_TRUST_ANCHOR, DIRECTORY_ANYWHERE_PROFILE};
-static const char *const sections[DIRECTORY_KINDS] = {[DIRECTORY_POLICY] = "policies",
-                                                      [DIRECTORY_GROUP] = "groups",
-                                                      [DIRECTORY_ROLE] = "roles",
-                                                      [DIRECTORY_INSTANCE_PROFILE] =
-                                                          "instance_profiles",
-                                                      [DIRECTORY_USER] = "users"};
+    DIRECTORY_TRUST_ANCHOR, DIRECTORY_ANYWHERE_PROFILE, DIRECTORY_OPEN_ID_PROVIDER};
+static const char *const sections[DIRECTORY_KINDS] = {
+    [DIRECTORY_POLICY] = "policies", [DIRECTORY_GROUP] = "groups",
+    [DIRECTORY_ROLE] = "roles",      [DIRECTORY_INSTANCE_PROFILE] = "instance_profiles",
+    [DIRECTORY_USER] = "users",      [DIRECTORY_OPEN_ID_PROVIDER] = PROVIDERS_SECTION};
 
 struct page {
     const struct view *view;
@@ -30,6 +28,7 @@ struct page {
     struct directory_name last;
     bool is_full;
     bool no_memory;
+    enum errc code; /* the first failure to read the store */
 };
 
 /* --- members --- */
@@ -131,6 +130,16 @@ static void put_groups(struct page *page, json_t *object, const Redoubt__User *u
     }
 }
 
+static void put_absent(struct page *page, json_t *object, const Redoubt__Role *role) {
+    AUTO(json_text_release) json_t *absent = json_array();
+
+    page->code =
+        page->code == OK ? identity_find_absent(page->view, NULL, role, absent) : page->code;
+    if (json_array_size(absent) > 0) {
+        put(page, object, ABSENT_MEMBER, json_incref(absent));
+    }
+}
+
 /* --- entries --- */
 
 static json_t *entry_out(struct page *page, const Redoubt__DirectoryEntry *entry,
@@ -141,6 +150,7 @@ static json_t *entry_out(struct page *page, const Redoubt__DirectoryEntry *entry
     if (from->kind == DIRECTORY_ROLE) {
         put_text(page, out, "description", entry->role->description, "");
         put_document(page, out, "trust", entry->role->trust_policy);
+        put_absent(page, out, entry->role);
         if (entry->role->max_session_seconds != 3600) {
             put(page, out, "max_session", json_integer(entry->role->max_session_seconds));
         }
@@ -160,6 +170,12 @@ static json_t *entry_out(struct page *page, const Redoubt__DirectoryEntry *entry
         put_groups(page, out, entry->user);
     } else if (from->kind == DIRECTORY_INSTANCE_PROFILE) {
         put_text(page, out, "role", entry->instance_profile->role, "");
+    } else if (from->kind == DIRECTORY_OPEN_ID_PROVIDER) {
+        const Redoubt__OpenIdProvider *provider = entry->open_id_provider;
+
+        put(page, out, "client_ids", identity_texts(provider->client_ids, provider->n_client_ids));
+        put(page, out, "thumbprints",
+            identity_texts(provider->thumbprints, provider->n_thumbprints));
     }
     return out;
 }
@@ -184,7 +200,7 @@ static void add_anywhere(struct page *page, const Redoubt__DirectoryEntry *entry
 }
 
 static void add(struct page *page, const Redoubt__DirectoryEntry *entry) {
-    const struct iam_resource from = iam_resource_of(entry);
+    const struct iam_resource from = identity_resource_of(entry);
 
     if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_TRUST_ANCHOR ||
         entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ANYWHERE_PROFILE) {
@@ -195,7 +211,8 @@ static void add(struct page *page, const Redoubt__DirectoryEntry *entry) {
         const char *name = entry->account->name;
         put(page, object_in(page, page->accounts, entry->account->id), "name",
             json_string(name != NULL ? name : ""));
-    } else if (from.kind != DIRECTORY_KINDS) {
+    } else if (from.kind != DIRECTORY_KINDS &&
+               (from.kind != DIRECTORY_OPEN_ID_PROVIDER || page->choice->has_anywhere)) {
         put(page,
             object_in(page, object_in(page, page->accounts, from.account), sections[from.kind]),
             from.name, entry_out(page, entry, &from));
@@ -277,6 +294,7 @@ enum errc identity_export(const struct view *view, const struct identity_choice 
         return ERR_NO_MEMORY;
     }
     code = choice->entry != NULL ? fill_with_one(view, &page) : fill(view, &page);
+    code = code == OK ? page.code : code;
     if (code == OK && page.is_full) {
         put(&page, answer, "next", json_string(page.last.text));
     }

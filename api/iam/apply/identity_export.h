@@ -11,7 +11,7 @@ struct identity_choice {
     const char *account; /* NULL: all of them */
     const char *entry;   /* the name of one entry, and nothing else; NULL: not */
     const char *after;   /* the "next" of the page before; "": from the start */
-    bool has_anywhere;   /* includes the trust anchors and profiles of Roles Anywhere */
+    bool has_anywhere;   /* includes OpenID Connect providers and Roles Anywhere */
 };
 
 /* Appends (look at out->failed) {"document": {"accounts": {...}}, "next": NAME}; without "next" it

@@ -1,9 +1,11 @@
 #include "api/iam/apply/identity_parts.h"
 
+#include "api/iam/apply/identity_anywhere.h"
 #include "base/limits.h"
 #include "base/text_file.h"
 #include "base/wipe.h"
 #include "model/json_guard.h"
+#include "model/policy_principal.h"
 
 #include <string.h>
 
@@ -16,6 +18,8 @@ enum {
 
 /* An entry refers only to entries of sections earlier in this list, or to roles that it trusts. */
 static const char *const sections[] = {"policies", "groups", "users", "roles", "instance_profiles"};
+/* Each of these sections is sent whole, in a part of its own after the others. */
+static const char *const whole_sections[] = {PROVIDERS_SECTION, ANYWHERE_SECTION};
 
 struct splitter {
     const char *account;
@@ -84,13 +88,13 @@ static void append(struct splitter *self, json_t *array, json_t *value) {
     self->no_memory = json_array_append_new(array, value) != 0 || self->no_memory;
 }
 
-static bool is_section(const char *name) {
+static bool is_among(const char *name, const char *const *names, size_t n) {
     size_t i = 0;
 
-    while (i < ARRAY_LEN(sections) && strcmp(sections[i], name) != 0) {
+    while (i < n && strcmp(names[i], name) != 0) {
         i++;
     }
-    return i < ARRAY_LEN(sections);
+    return i < n;
 }
 
 /* Starts a new part of the split document. Every part repeats the account's attributes, such as
@@ -107,7 +111,9 @@ static void begin_part(struct splitter *self) {
     self->bytes = 0;
     self->entries = 0;
     json_object_foreach(self->wanted, name, value) {
-        if (!is_section(name) || (is_first && !json_is_object(value))) {
+        if (!is_among(name, whole_sections, ARRAY_LEN(whole_sections)) &&
+            (!is_among(name, sections, ARRAY_LEN(sections)) ||
+             (is_first && !json_is_object(value)))) {
             put(self, self->part, name, json_incref(value));
         }
     }
@@ -147,12 +153,21 @@ static void add_referenced(struct splitter *self, const char *section, const jso
 /* Adds the users and roles of this account that a trust policy names. */
 static void add_trusted(struct splitter *self, json_t *trust) {
     const char *text = json_string_value(trust);
+    struct policy_principal principal;
     const char *member;
     json_t *value;
     size_t i;
 
-    if (text != NULL && strstr(text, self->account) != NULL) {
-        add_referenced(self, strstr(text, ":user/") != NULL ? "users" : "roles", trust);
+    if (text != NULL && policy_principal_read(text, &principal) &&
+        strcmp(principal.account, self->account) == 0) {
+        if (principal.kind == PRINCIPAL_SESSION) { /* .../ROLE/SESSION */
+            const char *name = strchr(text, '/') + 1;
+            AUTO(json_text_release) json_t *role = json_stringn(name, strcspn(name, "/"));
+
+            add_referenced(self, "roles", role);
+        } else {
+            add_referenced(self, principal.kind == PRINCIPAL_USER ? "users" : "roles", trust);
+        }
     }
     json_object_foreach(trust, member, value) {
         add_trusted(self, value);
@@ -191,6 +206,26 @@ static void add(struct splitter *self, const char *section, const char *name) {
     add_trusted(self, json_object_get(entry, "trust"));
 }
 
+static void add_whole(struct splitter *self, const char *section, bool is_alone) {
+    json_t *whole = json_object_get(self->wanted, section), *profile, *reference;
+    const char *name;
+    size_t i;
+
+    if (whole == NULL) {
+        return;
+    }
+    begin_part(self);
+    put(self, self->part, section, json_incref(whole));
+    if (is_alone) {
+        (void)json_object_clear(self->added);
+    }
+    json_object_foreach(json_object_get(whole, "profiles"), name, profile) {
+        json_array_foreach(json_object_get(profile, "managed_policies"), i, reference) {
+            add_referenced(self, "policies", reference);
+        }
+    }
+}
+
 json_t *identity_parts_divide(const char *account, json_t *wanted, bool is_alone) {
     AUTO(json_text_release) json_t *added = json_object();
     struct splitter self = {
@@ -216,6 +251,9 @@ json_t *identity_parts_divide(const char *account, json_t *wanted, bool is_alone
             }
             add(&self, sections[i], name);
         }
+    }
+    for (size_t i = 0; i < ARRAY_LEN(whole_sections); i++) {
+        add_whole(&self, whole_sections[i], is_alone);
     }
     return finish(&self);
 }

@@ -1,5 +1,6 @@
 #include "api/iam/apply/identity_plan.h"
 
+#include "api/access/open_id_provider.h"
 #include "api/iam/apply/identity_anywhere.h"
 #include "api/iam/apply/identity_steps.h"
 #include "api/iam/iam_resources.h"
@@ -16,7 +17,8 @@ static const struct section {
     enum directory_kind kind;
 } users = {"users", DIRECTORY_USER}, roles = {"roles", DIRECTORY_ROLE},
   policies = {"policies", DIRECTORY_POLICY}, groups = {"groups", DIRECTORY_GROUP},
-  profiles = {"instance_profiles", DIRECTORY_INSTANCE_PROFILE};
+  profiles = {"instance_profiles", DIRECTORY_INSTANCE_PROFILE},
+  providers = {PROVIDERS_SECTION, DIRECTORY_OPEN_ID_PROVIDER};
 /* Policies and groups are created first and deleted after the entries that refer to them. */
 static const struct section *const sections[] = {&users, &groups, &roles, &profiles, &policies};
 
@@ -64,7 +66,7 @@ static bool prune(void *arg, const char *name, const Redoubt__DirectoryEntry *en
     struct identity_steps *steps = pruning->steps;
 
     if (json_object_get(steps->named, name) == NULL) {
-        const char *written = iam_resource_of(entry).name;
+        const char *written = identity_resource_of(entry).name;
         size_t place = identity_enter(steps, written);
         pruning->code = identity_apply(steps, pruning->kind, written, json_null());
         if (pruning->code == OK) {
@@ -86,7 +88,7 @@ static enum errc remove_unwanted(struct identity_steps *steps, const struct sect
     if (code != OK) {
         return code;
     }
-    if (steps->is_part && !json_is_null(wanted) &&
+    if (steps->is_part && section != &providers && !json_is_null(wanted) &&
         !json_is_null(json_object_get(wanted, section->member))) {
         return OK;
     }
@@ -260,7 +262,7 @@ static enum errc check_trust(struct identity_steps *steps, const json_t *wanted)
         size_t before = identity_enter(steps, name);
         if (json_object_get(role, "trust") != NULL) {
             (void)identity_enter(steps, "trust");
-            if (identity_check_trust(steps, name) != OK) {
+            if (identity_check_trust(steps, name, json_object_get(role, ABSENT_MEMBER)) != OK) {
                 return steps->err->code;
             }
         }
@@ -270,9 +272,62 @@ static enum errc check_trust(struct identity_steps *steps, const json_t *wanted)
     return OK;
 }
 
+struct tally {
+    const struct identity_steps *steps;
+    size_t n;
+};
+
+static bool count_unnamed(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
+    struct tally *tally = arg;
+
+    tally->n += json_object_get(tally->steps->named, name) == NULL ? 1 : 0;
+    return true;
+}
+
+/* IAM's own check of the quota does not see the providers that earlier steps have created. */
+static enum errc check_provider_quota(struct identity_steps *steps, json_t *entries) {
+    struct tally tally = {.steps = steps};
+    struct directory_name prefix;
+    const char *name;
+    json_t *entry;
+
+    CHECK(directory_prefix(&prefix, providers.kind, steps->account));
+    const enum errc code = steps->prunes
+                               ? OK
+                               : view_each_directory_entry(steps->ground->view, prefix.text, "",
+                                                           count_unnamed, &tally);
+
+    json_object_foreach(entries, name, entry) {
+        tally.n += json_is_null(entry) ? 0 : 1;
+    }
+    if (code != OK) {
+        return identity_fail(steps, code, "%s", errc_sentence(code));
+    }
+    return tally.n <= OPEN_ID_PROVIDERS_MAX
+               ? OK
+               : identity_fail(steps, ERR_IAM_LIMIT_EXCEEDED,
+                               "An account can have at most %d OpenID Connect providers.",
+                               OPEN_ID_PROVIDERS_MAX);
+}
+
+/* A document without the section prunes no provider, because only `export --all` prints them. */
+static enum errc apply_providers(struct identity_steps *steps, const json_t *wanted) {
+    json_t *entries = json_object_get(wanted, providers.member);
+
+    if (entries == NULL) {
+        return OK;
+    }
+    enum errc code = apply_named(steps, &providers, wanted, false);
+
+    code = code == OK ? remove_unwanted(steps, &providers, wanted) : code;
+    return code == OK ? check_provider_quota(steps, entries) : code;
+}
+
 static enum errc change_account(struct identity_steps *steps, const json_t *wanted, bool is_new) {
-    enum errc code = identity_check(
-        steps, wanted, "name policies groups users roles instance_profiles " ANYWHERE_SECTION);
+    enum errc code =
+        identity_check(steps, wanted,
+                       "name policies groups users roles instance_profiles " PROVIDERS_SECTION
+                       " " ANYWHERE_SECTION);
 
     if (code == OK) {
         code = apply_name(steps, wanted, is_new);
@@ -293,6 +348,7 @@ static enum errc change_account(struct identity_steps *steps, const json_t *want
             code = remove_unwanted(steps, sections[i], wanted);
         }
     }
+    code = code == OK ? apply_providers(steps, wanted) : code;
     return code == OK ? identity_anywhere_apply(steps, json_object_get(wanted, ANYWHERE_SECTION))
                       : code;
 }

@@ -1,5 +1,6 @@
-/* Reconciles one user, group, role, instance profile or managed policy with its entry in a document
- * (identity_plan.h). Removals run before additions, so that the additions fit within the quotas. */
+/* Reconciles one user, group, role, instance profile, policy or provider with its entry in a
+ * document (identity_plan.h). Removals run before additions, so that the additions fit within the
+ * quotas. */
 #include "api/access/user_groups.h"
 #include "api/iam/apply/identity_steps.h"
 #include "api/iam/iam_resources.h"
@@ -11,9 +12,10 @@
 
 enum { SESSION_SECONDS = 3600, OPERATION = 64 };
 
-#define ARN_FORMAT "arn:" PARTITION_OF_MOST ":iam::%s:policy%s%s"
+#define ARN_FORMAT      "arn:" PARTITION_OF_MOST ":iam::%s:policy%s%s"
+#define PROVIDER_FORMAT "arn:" PARTITION_OF_MOST ":iam::%s:oidc-provider/%s"
 
-#define MEMBERS    "path tags permissions_boundary policies attached"
+#define MEMBERS         "path tags permissions_boundary policies attached"
 
 /* How each kind of resource is created and named in IAM requests. */
 static const struct kind {
@@ -27,12 +29,14 @@ static const struct kind {
     [DIRECTORY_USER] = {MEMBERS " groups", "CreateUser", "UserName", "UserName", NULL, NULL},
     [DIRECTORY_GROUP] = {"path policies attached", "CreateGroup", "GroupName", "GroupName", NULL,
                          NULL},
-    [DIRECTORY_ROLE] = {MEMBERS " trust description max_session", "CreateRole", "RoleName",
-                        "RoleName", "trust", "AssumeRolePolicyDocument"},
+    [DIRECTORY_ROLE] = {MEMBERS " trust description max_session " ABSENT_MEMBER, "CreateRole",
+                        "RoleName", "RoleName", "trust", "AssumeRolePolicyDocument"},
     [DIRECTORY_INSTANCE_PROFILE] = {"path tags role", "CreateInstanceProfile",
                                     "InstanceProfileName", "InstanceProfileName", NULL, NULL},
     [DIRECTORY_POLICY] = {"document path description tags", "CreatePolicy", "PolicyName",
                           "PolicyArn", "document", "PolicyDocument"},
+    [DIRECTORY_OPEN_ID_PROVIDER] = {"client_ids thumbprints tags", "CreateOpenIDConnectProvider",
+                                    "Url", "OpenIDConnectProviderArn", NULL, NULL},
 };
 
 /* The resource that is being reconciled. */
@@ -50,6 +54,8 @@ static enum errc act(struct entry *entry, const char *operation, json_t *request
     char name[OPERATION];
     json_t *subject = is->kind == DIRECTORY_POLICY
                           ? json_sprintf(ARN_FORMAT, is->account, is->path, is->name)
+                      : is->kind == DIRECTORY_OPEN_ID_PROVIDER
+                          ? json_sprintf(PROVIDER_FORMAT, is->account, is->name)
                           : json_string(is->name);
 
     (void)snprintf(name, sizeof(name), "%.*s%s%s", (int)star, operation,
@@ -183,7 +189,7 @@ static enum errc apply_document(struct entry *entry, const json_t *wanted) {
     if (identity_is_document(wanted, policy->versions[at]->document)) {
         return OK;
     }
-    code = identity_document(entry->steps, wanted, &text);
+    code = identity_document(entry->steps, wanted, true, &text);
     if (code == OK && policy->n_versions >= LIMIT_POLICY_VERSIONS) {
         code = remove_version(entry, at == 0 ? 1 : 0);
     }
@@ -273,7 +279,7 @@ static enum errc apply_policies(struct entry *entry, const json_t *wanted) {
         json_t *text = NULL;
         if (!json_is_null(document) &&
             !identity_is_document(document, inline_document(entry, name))) {
-            code = identity_document(entry->steps, document, &text);
+            code = identity_document(entry->steps, document, true, &text);
             if (code == OK) {
                 code = act(entry, "Put*Policy",
                            json_pack("{s:s,s:o}", "PolicyName", name, "PolicyDocument", text));
@@ -408,7 +414,7 @@ static enum errc apply_trust(struct entry *entry, const json_t *wanted) {
     if (identity_is_document(wanted, entry->is.entry->role->trust_policy)) {
         return OK;
     }
-    code = identity_document(entry->steps, wanted, &text);
+    code = identity_document(entry->steps, wanted, true, &text);
     return code == OK
                ? act(entry, "UpdateAssumeRolePolicy", json_pack("{s:o}", "PolicyDocument", text))
                : code;
@@ -441,6 +447,52 @@ static enum errc apply_role(struct entry *entry, const json_t *wanted) {
     return code == OK && role[0] != '\0'
                ? act(entry, "AddRoleToInstanceProfile", json_pack("{s:s}", "RoleName", role))
                : code;
+}
+
+/* --- OpenID Connect providers --- */
+
+static enum errc check_texts(struct entry *entry, const json_t *wanted) {
+    bool is_good = json_is_null(wanted) || json_is_array(wanted);
+
+    for (size_t i = 0; i < json_array_size(wanted); i++) {
+        is_good = is_good && json_is_string(json_array_get(wanted, i));
+    }
+    return is_good ? OK
+                   : identity_fail(entry->steps, ERR_MALFORMED, "This must be a list of strings.");
+}
+
+static enum errc apply_clients(struct entry *entry, const json_t *wanted) {
+    const Redoubt__OpenIdProvider *provider = entry->is.entry->open_id_provider;
+    enum errc code = check_texts(entry, wanted);
+
+    for (size_t i = 0; code == OK && i < provider->n_client_ids; i++) {
+        if (!json_text_is_listed(wanted, provider->client_ids[i])) {
+            code = act(entry, "RemoveClientIDFrom*",
+                       json_pack("{s:s}", "ClientID", provider->client_ids[i]));
+        }
+    }
+    for (size_t i = 0; code == OK && i < json_array_size(wanted); i++) {
+        const char *client = json_string_value(json_array_get(wanted, i));
+
+        if (iam_text_index(provider->client_ids, provider->n_client_ids, client) ==
+            provider->n_client_ids) {
+            code = act(entry, "AddClientIDTo*", json_pack("{s:s}", "ClientID", client));
+        }
+    }
+    return code;
+}
+
+static enum errc apply_thumbprints(struct entry *entry, const json_t *wanted) {
+    const Redoubt__OpenIdProvider *provider = entry->is.entry->open_id_provider;
+    AUTO(json_text_release)
+    json_t *former = identity_texts(provider->thumbprints, provider->n_thumbprints);
+    AUTO(json_text_release)
+    json_t *list = json_is_null(wanted) ? json_array() : json_deep_copy(wanted);
+    const enum errc code = check_texts(entry, wanted);
+
+    return code != OK || json_equal(former, list) == 1
+               ? code
+               : act(entry, "Update*Thumbprint", json_pack("{s:O}", "ThumbprintList", list));
 }
 
 /* --- references to a group or role that is being deleted --- */
@@ -503,6 +555,7 @@ enum {
     POLICIES = 1 << DIRECTORY_POLICY,
     GROUPS = 1 << DIRECTORY_GROUP,
     PROFILES = 1 << DIRECTORY_INSTANCE_PROFILE,
+    PROVIDERS = 1 << DIRECTORY_OPEN_ID_PROVIDER,
 };
 
 /* The members of an entry, in the order in which they are applied. */
@@ -516,7 +569,7 @@ static const struct member {
     {"path", ROLES | PROFILES | POLICIES, false, apply_path},
     {"description", POLICIES, false, apply_description},
     {"document", POLICIES, false, apply_document},
-    {"tags", USERS | ROLES | PROFILES | POLICIES, true, apply_tags},
+    {"tags", USERS | ROLES | PROFILES | POLICIES | PROVIDERS, true, apply_tags},
     {"permissions_boundary", USERS | ROLES, true, apply_boundary},
     {"policies", USERS | GROUPS | ROLES, true, apply_policies},
     {"attached", USERS | GROUPS | ROLES, true, apply_attached},
@@ -525,18 +578,24 @@ static const struct member {
     {"trust", ROLES, false, apply_trust},
     {"description", ROLES, true, apply_description},
     {"max_session", ROLES, true, apply_session},
+    {"client_ids", PROVIDERS, true, apply_clients},
+    {"thumbprints", PROVIDERS, true, apply_thumbprints},
 };
 
 /* A path or description that is not a string is ignored now, and refused later by change(). */
 static enum errc create(struct identity_steps *steps, const struct kind *kind, const char *name,
                         const json_t *wanted) {
     const char *path = json_string_value(json_object_get(wanted, "path"));
-    json_t *request = json_pack("{s:s,s:s}", kind->name, name, "Path", path != NULL ? path : "/");
+    json_t *request =
+        kind == &kinds[DIRECTORY_OPEN_ID_PROVIDER]
+            ? json_pack("{s:s+}", kind->name, "https://", name)
+            : json_pack("{s:s,s:s}", kind->name, name, "Path", path != NULL ? path : "/");
     json_t *text = NULL;
 
     if (kind->document != NULL) {
         size_t place = identity_enter(steps, kind->document);
-        enum errc code = identity_document(steps, json_object_get(wanted, kind->document), &text);
+        enum errc code =
+            identity_document(steps, json_object_get(wanted, kind->document), true, &text);
         if (code != OK) {
             json_decref(request);
             return code;
@@ -578,6 +637,9 @@ static enum errc change(struct entry *entry, const json_t *wanted, json_t *chang
 static enum errc untie(struct entry *entry) {
     enum errc code = OK;
 
+    if (entry->is.kind == DIRECTORY_OPEN_ID_PROVIDER) {
+        return OK;
+    }
     if (entry->is.kind == DIRECTORY_INSTANCE_PROFILE) {
         return apply_role(entry, json_null());
     }
@@ -633,6 +695,9 @@ enum errc identity_apply(struct identity_steps *steps, enum directory_kind kind,
     if (!json_is_null(wanted)) {
         code = identity_check(steps, wanted, kinds[kind].members);
     }
+    if (code == OK && is_new && strstr(name, "://") != NULL) {
+        code = identity_fail(steps, ERR_MALFORMED, "Write the name without https://.");
+    }
     if (code == OK && is_new) {
         code = create(steps, &kinds[kind], name, wanted);
         if (code == OK) {
@@ -642,7 +707,7 @@ enum errc identity_apply(struct identity_steps *steps, enum directory_kind kind,
     if (code != OK) {
         return code;
     }
-    entry.is = iam_resource_of(from);
+    entry.is = identity_resource_of(from);
     entry.is.entry = from;
     entry.is.permissions = entry.is.permissions != NULL ? entry.is.permissions : &none;
     if (json_is_null(wanted)) {

@@ -1,5 +1,8 @@
 #include "api/iam/apply/identity_steps.h"
 
+#include "api/access/open_id_provider.h"
+#include "api/access/principals.h"
+#include "api/iam/apply/policy_spelling.h"
 #include "api/iam/iam_policies.h"
 #include "api/protocol/shape.h"
 #include "base/wipe.h"
@@ -94,13 +97,51 @@ static enum errc bad_name(struct identity_steps *steps) {
     return identity_fail(steps, ERR_MALFORMED, "This is not a valid name.");
 }
 
+static bool full_name(const struct identity_steps *steps, enum directory_kind kind,
+                      const char *name, struct directory_name *ret) {
+    char id[OPEN_ID_PROVIDER_ID + 1];
+
+    if (kind == DIRECTORY_OPEN_ID_PROVIDER) {
+        open_id_provider_id(name, id);
+        name = id;
+    }
+    return directory_name(ret, kind, steps->account, name);
+}
+
+struct iam_resource identity_resource_of(const Redoubt__DirectoryEntry *entry) {
+    if (entry->who_case != REDOUBT__DIRECTORY_ENTRY__WHO_OPEN_ID_PROVIDER) {
+        return iam_resource_of(entry);
+    }
+    Redoubt__OpenIdProvider *provider = entry->open_id_provider;
+
+    return (struct iam_resource){.kind = DIRECTORY_OPEN_ID_PROVIDER,
+                                 .word = "open-id-provider",
+                                 .title = "OpenIDConnectProvider",
+                                 .account = provider->account,
+                                 .name = provider->url,
+                                 .tags = &provider->tags,
+                                 .n_tags = &provider->n_tags};
+}
+
+json_t *identity_texts(char *const *texts, size_t n) {
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < n; i++) {
+        if (json_array_append_new(array, json_string(texts[i])) != 0) {
+            json_decref(array);
+            return NULL;
+        }
+    }
+    return array;
+}
+
 enum errc identity_find(struct identity_steps *steps, enum directory_kind kind, const char *name,
                         Redoubt__DirectoryEntry **ret) {
     struct directory_name full;
     enum errc code;
 
     *ret = NULL;
-    if (!directory_name(&full, kind, steps->account, name)) {
+    if (!full_name(steps, kind, name, &full)) {
         return bad_name(steps);
     }
     code = pending_changes_read(steps->pending, steps->ground->view, full.text, ret);
@@ -110,7 +151,7 @@ enum errc identity_find(struct identity_steps *steps, enum directory_kind kind, 
 enum errc identity_name(struct identity_steps *steps, enum directory_kind kind, const char *name) {
     struct directory_name full;
 
-    if (!directory_name(&full, kind, steps->account, name)) {
+    if (!full_name(steps, kind, name, &full)) {
         return bad_name(steps);
     }
     if (json_object_get(steps->named, full.text) != NULL) {
@@ -135,16 +176,13 @@ void identity_append(struct identity_steps *steps, json_t *array, json_t *value)
     }
 }
 
-enum errc identity_document(struct identity_steps *steps, const json_t *document, json_t **ret) {
-    char *text;
-
+enum errc identity_document(struct identity_steps *steps, const json_t *document, bool is_latin,
+                            json_t **ret) {
     if (!json_is_object(document)) {
         return identity_fail(steps, ERR_MALFORMED,
                              "This must be a policy document (a JSON object).");
     }
-    text = json_guard_dump(document, JSON_COMPACT);
-    *ret = text != NULL ? json_string(text) : NULL;
-    wipe_free(text);
+    *ret = policy_spell(document, is_latin);
     steps->no_memory = steps->no_memory || *ret == NULL;
     return OK;
 }
@@ -239,15 +277,58 @@ enum errc identity_do(struct identity_steps *steps, const char *operation, json_
     return code;
 }
 
-enum errc identity_check_trust(struct identity_steps *steps, const char *role) {
+enum errc identity_check_policy(struct identity_steps *steps, const char *arn) {
     const struct caller root = {
         .kind = CALLER_ROOT, .account = steps->account, .arn = "", .user_id = steps->account};
-    AUTO(identity_entry_release) Redoubt__DirectoryEntry *former = NULL;
-    AUTO(identity_entry_release) Redoubt__DirectoryEntry *entry = NULL;
-    struct directory_name name;
-    struct op_context context;
+    Redoubt__DirectoryEntry *entry = NULL;
     struct arena arena;
     struct err err;
+
+    arena_init(&arena, LIMIT_REQUEST_ARENA);
+    struct op_context context = context_of(steps, &root, &arena, &err);
+    const enum errc code = iam_policy_find(&context, NULL, arn, &entry);
+
+    arena_fini(&arena);
+    return code == OK ? OK : identity_fail(steps, code, "%s", err.message);
+}
+
+enum errc identity_find_absent(const struct view *view, struct pending_changes *pending,
+                               const Redoubt__Role *role, json_t *absent) {
+    struct policy *policy = NULL;
+    struct arena arena;
+    struct err err;
+    struct op_context context = {.arena = &arena, .view = view, .pending = pending, .err = &err};
+    const enum policy_fault fault =
+        policy_parse(POLICY_OF_ROLE, role->trust_policy, strlen(role->trust_policy), &policy);
+    enum errc code = fault == POLICY_NO_MEMORY ? ERR_NO_MEMORY : OK;
+
+    arena_init(&arena, LIMIT_REQUEST_ARENA);
+    for (size_t i = 0; fault == POLICY_SOUND && i < policy->n_statements; i++) {
+        for (size_t k = 0; code == OK && k < policy->statements[i].n_principals; k++) {
+            const struct policy_principal *principal = &policy->statements[i].principals[k];
+            const char *id = NULL;
+            bool exists = true;
+
+            if (strcmp(principal->account, role->account) == 0) {
+                code = principals_find(&context, principal, &exists, &id);
+            }
+            if (code == OK && !exists && !json_text_is_listed(absent, principal->text) &&
+                json_array_append_new(absent, json_string(principal->text)) != 0) {
+                code = ERR_NO_MEMORY;
+            }
+        }
+    }
+    arena_fini(&arena);
+    policy_free(policy);
+    return code;
+}
+
+enum errc identity_check_trust(struct identity_steps *steps, const char *role,
+                               const json_t *excused) {
+    AUTO(identity_entry_release) Redoubt__DirectoryEntry *former = NULL;
+    AUTO(identity_entry_release) Redoubt__DirectoryEntry *entry = NULL;
+    AUTO(json_text_release) json_t *absent = json_array();
+    struct directory_name name;
     enum errc code = identity_find(steps, DIRECTORY_ROLE, role, &entry);
 
     if (code != OK || !directory_name(&name, DIRECTORY_ROLE, steps->account, role)) {
@@ -261,11 +342,16 @@ enum errc identity_check_trust(struct identity_steps *steps, const char *role) {
     if (former != NULL && strcmp(former->role->trust_policy, entry->role->trust_policy) == 0) {
         return OK;
     }
-    arena_init(&arena, LIMIT_REQUEST_ARENA);
-    context = context_of(steps, &root, &arena, &err);
-    code = iam_check_trust(&context, entry->role->trust_policy);
-    arena_fini(&arena);
-    return code == OK ? OK : identity_fail(steps, code, "%s", err.message);
+    code = identity_find_absent(steps->ground->view, steps->pending, entry->role, absent);
+    for (size_t i = 0; code == OK && i < json_array_size(absent); i++) {
+        const char *principal = json_string_value(json_array_get(absent, i));
+
+        if (!json_text_is_listed(excused, principal)) {
+            return identity_fail(steps, ERR_IAM_MALFORMED_POLICY,
+                                 "Invalid principal in policy: \"AWS\":\"%s\"", principal);
+        }
+    }
+    return code == OK ? OK : identity_fail(steps, code, "%s", errc_sentence(code));
 }
 
 void identity_note(struct identity_steps *steps, const char *sign, const char *kind,

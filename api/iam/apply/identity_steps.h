@@ -9,6 +9,7 @@
 #define API_IAM_APPLY_IDENTITY_STEPS_H
 
 #include "api/iam/apply/identity_plan.h"
+#include "api/iam/iam_resources.h"
 #include "api/iam/iam_shapes.h"
 #include "api/operations/op.h"
 #include "api/operations/pending_changes.h"
@@ -63,9 +64,10 @@ MUSTCHECK enum errc identity_name(struct identity_steps *steps, enum directory_k
 /* Into a request, or a list: `value` is taken, also where it is NULL for want of memory. */
 void identity_put(struct identity_steps *steps, json_t *object, const char *member, json_t *value);
 void identity_append(struct identity_steps *steps, json_t *array, json_t *value);
-/* A policy, or another document, as the text that a request has. ERR_MALFORMED: no object. */
+/* A policy, or another document, as the text that a request has. ERR_MALFORMED: no object.
+ * `is_latin` is as in policy_spell. */
 MUSTCHECK enum errc identity_document(struct identity_steps *steps, const json_t *document,
-                                      json_t **ret);
+                                      bool is_latin, json_t **ret);
 /* Is this the document that was stored as this text? */
 bool identity_is_document(const json_t *document, const char *text);
 /* An operation of IAM. `request` is taken; NULL: there was no memory for it. */
@@ -85,8 +87,19 @@ MUSTCHECK enum errc identity_take(struct identity_steps *steps,
                                   const Redoubt__DirectoryChange *change);
 
 /* Whom a new trust policy names is there, now that all steps of the account were done. The place is
- * the role's. */
-MUSTCHECK enum errc identity_check_trust(struct identity_steps *steps, const char *role);
+ * the role's. `excused` is the role's ABSENT_MEMBER, or NULL. */
+MUSTCHECK enum errc identity_check_trust(struct identity_steps *steps, const char *role,
+                                         const json_t *excused);
+
+/* A trust policy can outlive the users and roles that it names. An export lists them in this member
+ * of the role, so that `apply` can tell them from a typo. */
+#define ABSENT_MEMBER "absent_principals"
+/* Appends to the array `absent` the principals of the role's own account that its trust policy
+ * names and that do not exist. `pending` may be NULL. */
+MUSTCHECK enum errc identity_find_absent(const struct view *view, struct pending_changes *pending,
+                                         const Redoubt__Role *role, json_t *absent);
+/* Fails unless `arn` names a managed policy that exists after the steps so far. */
+MUSTCHECK enum errc identity_check_policy(struct identity_steps *steps, const char *arn);
 
 /* --- what is told --- */
 
@@ -96,6 +109,14 @@ void identity_note(struct identity_steps *steps, const char *sign, const char *k
 
 /* For AUTO(). */
 void identity_entry_release(Redoubt__DirectoryEntry **entry);
+
+/* The section of an account that has its OpenID Connect providers. A provider's name is its URL
+ * without "https://", as in its ARN. */
+#define PROVIDERS_SECTION "open_id_providers"
+/* Works like iam_resource_of, and also knows OpenID Connect providers. */
+struct iam_resource identity_resource_of(const Redoubt__DirectoryEntry *entry);
+/* Returns an owned JSON array, or NULL if memory runs out. */
+json_t *identity_texts(char *const *texts, size_t n);
 
 /* identity_resources.c: a user, role or policy becomes what is wanted; null: it goes. */
 MUSTCHECK enum errc identity_apply(struct identity_steps *steps, enum directory_kind kind,

@@ -308,7 +308,7 @@ static void what_is_wrong_is_told_with_its_place(void **state) {
     } wrong[] = {
         {"\"user\":{}",
          ": Unknown member \"user\". The allowed members are: name policies groups users "
-         "roles instance_profiles roles_anywhere."},
+         "roles instance_profiles open_id_providers roles_anywhere."},
         {"\"users\":{\"a b\":{}}",
          ".users.a b: 1 validation error detected: Value 'a b' at 'userName' failed to satisfy "
          "constraint: Member must satisfy regular expression pattern: [\\w+=,.@-]+"},
