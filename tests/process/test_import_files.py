@@ -165,3 +165,56 @@ def test_the_page_is_true(region):
     command = [BINARY, *typed.removeprefix("sudo redoubt ").split(), "--config", region.config(REGION)]
     done = subprocess.run(command, cwd=region.node_folder(REGION), capture_output=True, text=True, timeout=SECONDS)
     assert done.stdout.strip() == shown.strip()
+
+
+SOPS = "ENC[AES256_GCM,data:aHVudGVyMg==,iv:AAAA,tag:AAAA,type:str]"
+STAND_INS = {SOPS: "sops decrypt", "<path:kv/data/app#password>": "argocd-vault-plugin generate",
+             "db://u:<path:kv/data/app#pw | base64encode>@h": "Argo CD",
+             "encrypted:B" + "hunter2/" * 17: "dotenvx decrypt", "$ANSIBLE_VAULT;1.1;AES256\n3132": "ansible-vault decrypt",
+             "vault:secret/data/app#password": "redoubt import vault", "ref+awssecrets://app/db#/password": "vals eval",
+             "op://prod/db/password": "op inject",
+             "<hidden-by-infisical>": "Infisical", "ENC[PKCS7,AAAA]": "eyaml decrypt"}
+LOOK_ALIKES = ["ENC[x]", "<path:x>", "<password>", "encrypted:yes", "vault:8200", "vault://host/data/x", "ref+1", "op://x",
+               "$ANSIBLE", f"a file with {SOPS}"]
+
+
+def manifests(member, values):
+    return "\n".join(json.dumps({"kind": "Secret", "metadata": {"name": name}, member: {"key": value}}) for name, value in values.items())
+
+
+WRITERS = {
+    "env": lambda values: "".join(f"{name}='{value}'\n" for name, value in values.items()),
+    "json": json.dumps,
+    "json nested by Go": lambda values: json.dumps({name: {"a": [value]} for name, value in values.items()}).replace("<", "\\u003c"),
+    "csv": lambda values: "name,value\n" + "".join(f'{name},"{value}"\n' for name, value in values.items()),
+    "csv of logins": lambda values: "title,username,password\n" + "".join(f'{name},ann,"{value}"\n' for name, value in values.items()),
+    "kubernetes": lambda values: manifests("stringData", values),
+    "kubernetes in base64": lambda values: manifests("data", {name: base64.b64encode(value.encode()).decode() for name, value in values.items()}),
+}
+
+
+@pytest.mark.parametrize("form", WRITERS)
+def test_ciphertext_and_placeholders_are_refused_and_real_values_are_not(importer, form):
+    real = {f"real{n}": value for n, value in enumerate(LOOK_ALIKES)}
+    rows = importer.run(form.split()[0], WRITERS[form]({**{f"s{n}": value for n, value in enumerate(STAND_INS)}, **real}), status=1)
+    for n, advice in enumerate(STAND_INS.values()):
+        assert advice in json.dumps(rows[f"s{n}"]), rows[f"s{n}"]
+    assert importer.values().keys() == real.keys() and "hunter2" not in importer.said
+
+
+@pytest.mark.parametrize("kind, text, options, advice", [
+    ("env", f"A={SOPS}\nsops_age__list_0__map_enc=-----BEGIN AGE ENCRYPTED FILE-----\\nAA\\n-----END AGE ENCRYPTED FILE-----\\n\n"
+     f"sops_mac={SOPS}\n", (), "`sops decrypt FILE | redoubt import env -`"),
+    *((kind, f"a: {SOPS}\nsops:\n    mac: {SOPS}\n", (), "`sops decrypt --output-type json FILE | redoubt import json -`")
+      for kind in ("env", "json", "csv")),
+    ("env", f"[a]\nb = {SOPS}\n\n[sops]\nmac = {SOPS}\n", (), "--output-type json"),
+    ("env", f"A=b\nB={SOPS}\n", ("--as", "one"), "ciphertext of sops"),
+    ("json", '{"a": "b", "c": "<path:kv/data/a#b>"}', ("--as", "one"), "Argo CD"),
+    ("env", "A=vault:secret/data/app#password\n", (), "line 1: the value is a reference to Vault"),
+    ("kubernetes", SECRET + "data: {a: <path:kv/data/a#b>}\n", (), "Argo CD"),
+    ("kubernetes", "kind: Secret\nmetadata: {name: s, annotations: {avp.kubernetes.io/path: kv/data/a}}\n"
+     "stringData: {a: <password>}\n", (), "Argo CD"),
+])
+def test_a_refusal_names_the_tool_that_has_the_values(importer, kind, text, options, advice):
+    importer.run(kind, text, *options, status=1)
+    assert advice in importer.said and importer.values() == {}

@@ -2,6 +2,7 @@
 The modules in tools/go pin the versions of the libraries."""
 import pytest
 
+from cluster import BINARY
 from compiled_clients import FIRST, ROLE, ClientPlace, build
 from machine import lacks
 from programs import cached, find_go, find_program
@@ -114,3 +115,20 @@ def test_gomplate(program, place):
     place.switch_over()
     client.put_secret_value(SecretId="app/db", SecretString="after")
     check("after")
+
+
+@pytest.mark.parametrize("name, text, kind, secret", [
+    ("a.env", "PASSWORD=hunter2\n", "env", "PASSWORD"),
+    ("a.yaml", "password: hunter2\n", "env", "password"),
+    ("a.json", '{"password": "hunter2"}', "json", "password"),
+    ("a.ini", "[db]\npassword = hunter2\n", "env", "db"),
+    ("s.yaml", "kind: Secret\nmetadata: {name: s}\nstringData: {password: hunter2}\n", "kubernetes", "s")])
+def test_the_advice_for_importing_a_file_of_sops_works(program, place, name, text, kind, secret):
+    file, config = place.home / name, place.folder / FIRST / "redoubt.conf"
+    file.write_text(text)
+    arn = place.root_client("kms").create_key()["KeyMetadata"]["Arn"]
+    place.run(program("sops"), "encrypt", "--in-place", "--kms", arn, file)
+    advice = place.run(BINARY, "import", kind, file, "--config", config, status=1).split("`")[1]
+    command = advice.replace("sops", str(program("sops"))).replace("redoubt import", f"{BINARY} import").replace("FILE", name)
+    place.run("sh", "-c", f"{command} --config {config}")
+    assert "hunter2" in place.root_client("secretsmanager").get_secret_value(SecretId=secret)["SecretString"]

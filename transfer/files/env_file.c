@@ -1,6 +1,7 @@
 #include "model/json_text.h"
 #include "transfer/files/env_variable.h"
 #include "transfer/files/file_reader.h"
+#include "transfer/files/stand_ins.h"
 
 #include <stdint.h>
 #include <stdio.h>
@@ -42,7 +43,16 @@ static enum errc read_variable(struct env_file *file, bool *ret, struct err *err
     if (file->variable.value.failed) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    return *ret && file->variable.fault != NULL ? tell_faults(file, err) : OK;
+    if (!*ret || file->variable.fault == NULL) {
+        return OK;
+    }
+    /* Advice about quotes would not help with a stand-in, which would be refused next. */
+    const struct buf *value = &file->variable.value;
+    const char *phrase = stand_in_find((const char *)value->data, value->len);
+
+    return phrase != NULL ? err_set(err, ERR_MALFORMED, "line %zu: the value is %s",
+                                    file->variable.line, phrase)
+                          : tell_faults(file, err);
 }
 
 /* Adds a warning to the secret if its value may not have been parsed as the user intended. */

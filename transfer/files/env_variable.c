@@ -1,7 +1,5 @@
 #include "transfer/files/env_variable.h"
 
-#include "transfer/files/file_reader.h"
-
 #include <string.h>
 
 #define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_"
@@ -277,9 +275,6 @@ static const char *fault_of_name(const struct env_variable *variable, char next)
         if (strchr(BLANKS, variable->name[i]) != NULL) {
             return "the name contains a blank: a variable is written NAME=VALUE";
         }
-    }
-    if (variable->name_len == 8 && begins(variable->name, "sops_mac")) {
-        return FILE_IS_SOPS;
     }
     return variable->name[variable->name_len - 1] == '+'
                ? "only shells can append to a variable with +=: assign the whole value with = "

@@ -6,6 +6,7 @@
 #include "model/secret_id.h"
 #include "model/stages.h"
 #include "model/tags.h"
+#include "transfer/files/stand_ins.h"
 
 #include <stdint.h>
 #include <stdio.h>
@@ -95,8 +96,8 @@ static void judge_text(struct moved_secret *secret, const char *text, size_t len
         {"{{", false, "Its value contains {{, which is stored literally and not expanded."},
         {"op://", true, "Its value is a reference to 1Password, which `op inject` resolves."},
         {"encrypted:", true, "Its value may be encrypted by dotenvx: `dotenvx get` decrypts it."},
-        {"<hidden-by-infisical>", true,
-         "Its value is a placeholder: Infisical did not let the exporting user read the secret."},
+        {"vault:", true, "Its value may be a reference to Vault, or ciphertext of Vault."},
+        {"ENC[AES256_GCM,", false, "Its value contains ciphertext of sops, which stays encrypted."},
         {"\xC2\xA0", false, "Its value has a no-break space, perhaps copied from a web page."},
         {"\xE2\x80\x8B", false,
          "Its value has an invisible blank, perhaps copied from a web page."},
@@ -131,7 +132,10 @@ bool file_secret_set_value(struct moved_secret *secret, const char *id, bool is_
                             LIMIT_VALUE);
         return true;
     }
-    if (!is_binary && len > 0) {
+    if (!is_binary && len > 0 && !stand_in_judge(secret, data, len)) {
+        return false;
+    }
+    if (!is_binary && len > 0 && secret->problem[0] == '\0') {
         judge_text(secret, data, len);
     }
     return id != NULL && len > 0 ? moved_secret_add(secret, &version)

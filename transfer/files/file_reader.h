@@ -45,8 +45,8 @@ MUSTCHECK char *file_word(const char *text, size_t len);
 /* Creates a secret named by the prefix and `name`. An invalid name sets the secret's `problem`.
  * Returns NULL if memory runs out. */
 MUSTCHECK struct moved_secret *file_secret_new(const struct file_text *text, const char *name);
-/* Sets the value, and adds notes if it looks suspicious. A NULL `id` generates a version id.
- * Returns false if memory runs out. */
+/* Sets the value, refuses a stand-in (stand_ins.h), and adds notes if the value looks suspicious. A
+ * NULL `id` generates a version id. Returns false if memory runs out. */
 MUSTCHECK bool file_secret_set_value(struct moved_secret *secret, const char *id, bool is_binary,
                                      const void *data, size_t len);
 /* An invalid tag is left out with a note. Both functions return false if memory runs out. */
@@ -58,7 +58,8 @@ MUSTCHECK bool file_decode(const struct secret *text, struct secret *ret);
 
 #define FILE_IS_NOT_UTF8                                                                           \
     "the text is not UTF-8: save the file as UTF-8 (in a spreadsheet: \"CSV UTF-8\")"
-#define FILE_IS_SOPS                                                                               \
-    "the file is encrypted by sops: decrypt it, as in `sops decrypt FILE | redoubt import ... -`"
+#define FILE_IS_SOPS(options, format)                                                              \
+    "the file is encrypted by sops: decrypt it, as in `sops decrypt " options                      \
+    "FILE | redoubt import " format " -`"
 
 #endif

@@ -80,7 +80,7 @@ static const char *judge_object(unsigned marks) {
         unsigned marks;
         const char *fault;
     } signs[] = {
-        {SOPS, FILE_IS_SOPS},
+        {SOPS, FILE_IS_SOPS("", "json")},
         {SECRET_LIST, "this list has no secret values: import the output of `aws secretsmanager "
                       "batch-get-secret-value` instead"},
         {NEXT_TOKEN | SECRET_VALUES,

@@ -2,6 +2,7 @@
 #include "model/json_text.h"
 #include "transfer/files/file_reader.h"
 #include "transfer/files/json_entry.h"
+#include "transfer/files/stand_ins.h"
 #include "transfer/files/yaml_json.h"
 #include "transfer/raw_json.h"
 
@@ -133,6 +134,7 @@ static bool add_labels(const struct kubernetes_file *file, struct moved_secret *
 struct keys {
     struct buf object; /* a JSON object of the keys whose values are text */
     size_t n_binary;
+    bool has_argo_path; /* Argo CD's Vault plugin replaces a value such as <password> */
 };
 
 /* Sets ret->data to NULL if the value should be base64 but is not. */
@@ -176,6 +178,11 @@ static const char *judge_value(const struct raw_json *value) {
     return NULL;
 }
 
+static bool is_in_angle_brackets(const struct secret *value) {
+    return value->len > 2 && value->data[0] == '<' &&
+           memchr(value->data, '>', value->len) == value->data + value->len - 1;
+}
+
 static bool add_key(struct moved_secret *secret, const struct raw_json *key,
                     const struct raw_json *value, bool is_base64, struct keys *keys) {
     const char *fault = judge_value(value);
@@ -183,6 +190,12 @@ static bool add_key(struct moved_secret *secret, const struct raw_json *key,
 
     if (fault == NULL && !read_value(value, is_base64, &plain)) {
         return false;
+    }
+    if (fault == NULL && plain.data == NULL && !stand_in_judge(secret, value->text, value->len)) {
+        return false;
+    }
+    if (keys->has_argo_path && plain.data != NULL && is_in_angle_brackets(&plain)) {
+        stand_in_refuse(secret, STAND_IN_ARGO);
     }
     if (fault == NULL && plain.data == NULL) {
         fault = raw_json_kind(value) == RAW_OBJECT ? "is not base64, which !!binary requires"
@@ -307,13 +320,21 @@ static const char *judge_type(const struct raw_json *manifest) {
     return NULL;
 }
 
+static bool has_argo_path(const struct raw_json *manifest) {
+    const struct raw_json metadata = member_of(manifest, "metadata");
+    const struct raw_json annotations = member_of(&metadata, "annotations");
+    struct raw_json path;
+
+    return raw_json_find(&annotations, "avp.kubernetes.io/path", &path);
+}
+
 /* Sets *ret to one secret with all text keys of the manifest, or to NULL if all keys are binary. */
 static bool read_secret(struct kubernetes_file *file, struct moved_secret **ret) {
     const char *why = judge_type(&file->manifest);
     const struct raw_json data = member_of(&file->manifest, "data");
     const struct raw_json strings = member_of(&file->manifest, "stringData");
     struct moved_secret *secret = new_secret(file, NULL);
-    struct keys keys = {.n_binary = 0};
+    struct keys keys = {.has_argo_path = has_argo_path(&file->manifest)};
     bool is_good, has_only_binaries;
 
     if (secret == NULL || why != NULL || strlen(secret->record->name) > LIMIT_NAME) {
@@ -391,7 +412,7 @@ static const char *judge_manifest(const struct raw_json *manifest) {
     struct raw_json value;
 
     if (raw_json_find(manifest, "sops", &value)) {
-        return FILE_IS_SOPS;
+        return FILE_IS_SOPS("", "kubernetes");
     }
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
         if (is_kind(manifest, kinds[i])) {

@@ -161,6 +161,29 @@ static enum errc check_kind(const struct secret *bytes, struct err *err) {
     return OK;
 }
 
+/* Recognizes the metadata that sops adds to a .env, INI or YAML file. This comes before the syntax,
+ * because a reader would first stumble over that metadata, or over a format that it does not know.
+ */
+static enum errc check_sops(const char *text, enum secret_file_format format, struct err *err) {
+    const bool is_yaml = strstr(text, "\nsops:\n") != NULL && strstr(text, " mac: ENC[") != NULL;
+    const bool is_ini = strstr(text, "\n[sops]\n") != NULL && strstr(text, "= ENC[") != NULL;
+    const bool is_json = text[0] == '{' && strstr(text, "\n\t\t\"mac\": \"ENC[") != NULL;
+
+    if (strstr(text, "\nsops_mac=ENC[") != NULL) {
+        return err_set(err, ERR_MALFORMED, FILE_IS_SOPS("", "env"));
+    }
+    if (format == SECRET_FILE_KUBERNETES && (is_yaml || is_json)) {
+        return err_set(err, ERR_MALFORMED, FILE_IS_SOPS("", "kubernetes"));
+    }
+    if (is_json && strstr(text, "{\n\t\"data\": \"ENC[") == text) { /* any other kind of file */
+        return err_set(err, ERR_MALFORMED,
+                       "the file is encrypted by sops: import what `sops decrypt FILE` prints");
+    }
+    return is_yaml || is_ini || is_json
+               ? err_set(err, ERR_MALFORMED, FILE_IS_SOPS("--output-type json ", "json"))
+               : OK;
+}
+
 static enum errc check_characters(const struct secret *text, struct err *err) {
     size_t line = 1;
 
@@ -256,6 +279,7 @@ static enum errc prepare(struct secret_file *file, const struct secret_file_opti
                                     .is_for_one = file->as_one != NULL,
                                     .columns = file->columns};
     code = decode(&file->bytes, options->format, &file->text, err);
+    code = code == OK ? check_sops(file->text.data, options->format, err) : code;
     /* Validate each value as a separate secret first, even with `as_one`, so that duplicate names
      * are detected in that mode too. */
     each = file->text;
