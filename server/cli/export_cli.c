@@ -234,7 +234,13 @@ static enum errc run_all(struct export_job *job, struct err *err) {
     } else if (code == OK && job->text.len > 0) {
         code = print_text(job, err);
     }
-    if (code == OK && job->file != NULL) {
+    if (code == OK && job->n_exported + job->n_unchanged + job->n_failed == 0) {
+        code = err_set(err, ERR_RESOURCE_NOT_FOUND,
+                       "nothing was exported, because the account of the access key has no secrets "
+                       "in this region. For another account, use --endpoint with one of its keys");
+    }
+    /* A file without secrets could later be mistaken for a copy, so run_export discards it. */
+    if (code == OK && job->file != NULL && job->n_exported > 0) {
         code = sealed_file_close(job->file, err);
         job->file = NULL;
     }

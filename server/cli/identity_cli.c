@@ -70,6 +70,12 @@ static enum errc print_document(struct cli *cli, const char *account, const char
     if (code == OK && cli->command->data != NULL && json_object_size(found) == 0) {
         return not_found(cli, err);
     }
+    if (code == OK && account != NULL && json_object_size(found) == 0) {
+        return err_set(err, ERR_RESOURCE_NOT_FOUND,
+                       "the account %s does not exist, or has no identities to export. `redoubt "
+                       "account list` shows the accounts",
+                       account);
+    }
     code = code == OK && arg_on(cli, "all") ? deployment_export(cli, document, err) : code;
     buf_init(&text, SIZE_MAX / 8);
     if (code == OK && !json_text_write(&text, document, JSON_INDENT(2))) {
@@ -529,11 +535,13 @@ const struct command identity_commands[] = {
     {.words = "export",
      .works_anywhere = true,
      .summary = "Print accounts, users, groups, roles and policies for `apply`",
-     .args = ARGS(
-         OPT(ARG_ACCOUNT, "account", "ACCOUNT", "Only this account", .exits_1 = true,
-             .keeps_abbreviations = true),
-         OPT_SWITCH("all", "Include Roles Anywhere, the stored settings and the failover groups"),
-         OPT_SERVER, ALWAYS_JSON),
+     .args =
+         ARGS(OPT(ARG_ACCOUNT, "account", "ACCOUNT", "Only this account", .exits_1 = true,
+                  .keeps_abbreviations = true),
+              OPT_SWITCH(
+                  "all",
+                  "Include OpenID Connect providers, Roles Anywhere, settings and failover groups"),
+              OPT_SERVER, ALWAYS_JSON),
      .example = "> people.json\n--all > deployment.json",
      .run = run_export},
     {.words = "account create",

@@ -34,7 +34,6 @@ static void report_rollback(struct cli *cli, const json_t *secret) {
                  secret);
 }
 
-/* Without a terminal the command only warns, because scripts of former releases lack --yes. */
 static enum errc get_consent(const struct cli *cli, const json_t *secret, const char *wanted,
                              struct err *err) {
     if (!member_bool(secret, "RotationEnabled")) {
@@ -45,7 +44,12 @@ static enum errc get_consent(const struct cli *cli, const json_t *secret, const 
           "has replaced the password of the version %s, logins will fail, and the next rotation "
           "can fail too, so check that the database accepts that version.\n",
           member_text(secret, "Name"), wanted);
-    return arg_on(cli, "yes") || isatty(STDIN_FILENO) != 1 || typed_yes("Roll back?")
+    if (!arg_on(cli, "yes") && isatty(STDIN_FILENO) != 1) {
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "nothing was changed, because there is no terminal to ask on. If the "
+                       "database accepts that version, run the command again with --yes");
+    }
+    return arg_on(cli, "yes") || typed_yes("Roll back?")
                ? OK
                : err_set(err, ERR_INVALID_REQUEST, "nothing was changed");
 }
@@ -159,7 +163,7 @@ const struct command secret_rotation_commands[] = {
      .description = "The version that was current gets the label AWSPREVIOUS, so a second "
                     "rollback undoes the first.\n"
                     "A rollback changes no password in a database. If the secret rotates, the "
-                    "command therefore warns first, and asks on a terminal.",
+                    "command therefore asks first. Without a terminal it needs --yes.",
      .args = ARGS(OPERAND_SECRET_ID,
                   OPT(ARG_TEXT, "version", "ID", "Go back to this version of `secret history`"),
                   OPT_SWITCH("yes", "Do not ask"), OPT_APP, OPT_JSON),

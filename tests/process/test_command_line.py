@@ -125,7 +125,9 @@ def test_a_rotation_is_turned_on_retried_and_turned_off():
         functions.trouble = None
         assert "succeeded" in run("rotation", "run", "db", "--retry", "--wait").stdout
         assert api.get_secret_value(SecretId="db")["SecretString"] != "first"
-        assert "check that the database" in run("secret", "rollback", "db").stderr
+        assert "again with --yes" in run("secret", "rollback", "db", status=1).stderr
+        assert api.get_secret_value(SecretId="db")["SecretString"] != "first"
+        assert "check that the database" in run("secret", "rollback", "db", "--yes").stderr
         for options, typed, status, is_first in (([], b"\n", 1, True), ([], b"y\n", 0, False), (["--yes"], b"", 0, True)):
             code, shown = on_terminal(cluster.environment(), "secret", "rollback", "db", *options, prompt=b"[y/N]", typed=typed)
             assert (code, api.get_secret_value(SecretId="db")["SecretString"] == "first") == (status, is_first), shown

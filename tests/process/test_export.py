@@ -81,8 +81,30 @@ def test_an_export_says_what_it_leaves_out(place, tmp_path):
     passphrase.write_text("a passphrase that is long enough\n")
     done = export(place, "scope/*", "--out", tmp_path / "sealed", "--passphrase", passphrase, "--json")
     assert json.loads(done.stdout)["exported"] == 1 and done.stderr == note.format(f"account {ACCOUNT}")
-    assert send(place, "scope/absent").stderr == note.format("the account of the access key")
+    assert send(place, "scope/absent", status=1).stderr.endswith(note.format("the account of the access key"))
     assert export(place, "scope/*", "--as", "plain-json").stderr == ""
+
+
+def test_an_export_that_matches_nothing_fails(place, tmp_path):
+    place.here.create_secret(Name="matched/a", SecretString="value")
+    (tmp_path / "passphrase").touch(0o600)
+    (tmp_path / "passphrase").write_text("a passphrase that is long enough\n")
+    sealed = ("--out", tmp_path / "sealed", "--passphrase", tmp_path / "passphrase")
+    for options in (sealed, ("--as", "plain-env"), ("--as", "plain-json")):
+        assert "matched/: No secret matches" in export(place, "matched/", *options, status=1).stderr
+    assert not (tmp_path / "sealed").exists()
+    assert export(place, "matched/*", "matched/a", *sealed).stdout == "1 exported, 0 unchanged, 0 failed\n"
+    assert send(place, "matched/a", "matched/b", status=1).stdout == "1 exported, 0 unchanged, 1 failed\n"
+    here = ("--config", place.home.config(HERE))
+    assert "No secret matches" in run(place, "import", "aws", "absent/*", "--from", place.proxy.endpoint, "--region", REGION, *here, status=1).stdout
+
+    assert "account list" in run(place, "export", "--account", "444455556666", *here, status=1).stderr
+    run(place, "account", "create", "444455556666", *here)
+    assert "444455556666" in run(place, "export", "--account", "444455556666", *here).stdout
+    key = json.loads(run(place, "access-key", "create", "--account", "444455556666", "--json", *here).stdout)
+    env = {**place.home.environment(), "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+    done = run(place, "export", "secrets", "--endpoint", place.home.endpoint(HERE), "--as", "plain-env", env=env, status=1)
+    assert "has no secrets" in done.stderr
 
 
 def test_a_copy_that_lacks_the_policy_is_not_the_same(place):

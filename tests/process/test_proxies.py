@@ -142,6 +142,7 @@ def test_a_failure_names_the_proxy_without_its_password(region, proxy, tmp_path)
 
 def test_commands_reach_their_own_node_directly(region, proxy, tmp_path):
     env = signed(tmp_path, region, HTTP_PROXY=proxy.url, HTTPS_PROXY=proxy.url)
+    region.client(EAST).create_secret(Name="exported", SecretString="value")
     for command in (["node", "list", "--endpoint", region.endpoint(EAST)], ["health", "--config", region.config(EAST)],
                     ["export", "secrets", "--as", "plain-json", "--config", region.config(EAST)]):
         status, printed = redoubt(env, *command)

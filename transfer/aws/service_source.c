@@ -15,6 +15,7 @@ struct service_source {
     struct source source; /* must be the first member */
     const char *const *names;
     size_t n_names;
+    bool *is_settled; /* owned; for each name: it has matched, or was reported as unmatched */
     struct service_client *clients[WORKERS]; /* owned */
     json_t *page;                            /* owned; a ListSecrets response */
     size_t at;                               /* the next index in the page */
@@ -36,14 +37,38 @@ static enum errc next_page(struct service_source *self, struct err *err) {
     return code;
 }
 
-static bool is_chosen(const struct service_source *self, const json_t *entry) {
+static bool is_chosen(struct service_source *self, const json_t *entry) {
     const char *name = json_string_value(json_object_get(entry, "Name"));
     bool fits = self->n_names == 0;
 
-    for (size_t i = 0; name != NULL && !fits && i < self->n_names; i++) {
-        fits = policy_pattern_matches(self->names[i], name, false);
+    for (size_t i = 0; name != NULL && i < self->n_names; i++) {
+        if ((!fits || !self->is_settled[i]) &&
+            policy_pattern_matches(self->names[i], name, false)) {
+            fits = self->is_settled[i] = true;
+        }
     }
     return fits;
+}
+
+/* A name or a pattern that has matched nothing counts as a secret that failed, so that a typo or
+ * the wrong account does not pass for a success. */
+static enum errc next_unmatched(struct service_source *self, struct moved_secret **ret,
+                                struct err *err) {
+    *ret = NULL;
+    for (size_t i = 0; i < self->n_names; i++) {
+        if (self->is_settled[i]) {
+            continue;
+        }
+        self->is_settled[i] = true;
+        *ret = moved_secret_new(self->names[i]);
+        if (*ret == NULL) {
+            return err_default(err, ERR_NO_MEMORY);
+        }
+        moved_secret_refuse(*ret, "No secret matches this name or pattern. Check the account and "
+                                  "the region. To choose a prefix, end it with *.");
+        break;
+    }
+    return OK;
 }
 
 static enum errc next(struct source *source, struct moved_secret **ret, struct err *err) {
@@ -60,8 +85,7 @@ static enum errc next(struct source *source, struct moved_secret **ret, struct e
             return *ret != NULL ? OK : err_default(err, ERR_NO_MEMORY);
         }
         if (self->is_last) {
-            *ret = NULL;
-            return OK;
+            return next_unmatched(self, ret, err);
         }
         const enum errc code = next_page(self, err);
         if (code != OK) {
@@ -153,13 +177,14 @@ static void free_source(struct source *source) {
         service_client_free(self->clients[i]);
     }
     json_decref(self->page);
+    free(self->is_settled);
     free(self);
 }
 
 enum errc service_source_open(struct service *service, const char *const *names, size_t n_names,
                               struct source **ret, struct err *err) {
     struct service_source *self = calloc(1, sizeof(*self));
-    bool is_good = true;
+    bool is_good;
 
     if (self == NULL) {
         return err_default(err, ERR_NO_MEMORY);
@@ -168,6 +193,8 @@ enum errc service_source_open(struct service *service, const char *const *names,
         .next = next, .fill = fill, .fill_policies = fill_policies, .free = free_source};
     self->names = names;
     self->n_names = n_names;
+    self->is_settled = calloc(n_names + 1, sizeof(*self->is_settled));
+    is_good = self->is_settled != NULL;
     for (size_t i = 0; i < WORKERS; i++) {
         self->clients[i] = service_client_new(service);
         is_good = is_good && self->clients[i] != NULL;
