@@ -1,6 +1,7 @@
 #include "server/app/app_client.h"
 
 #include "base/print.h"
+#include "base/shell.h"
 #include "base/world.h"
 #include "model/json_guard.h"
 #include "model/secret_id.h"
@@ -303,7 +304,7 @@ static enum errc refuse_namesake(struct calling *calling, const struct sending *
                   "no region is set, and the first endpoint, which would decide it, does not "
                   "answer. %s has no such secret or version that all regions are known to share. "
                   "If you mean that region, use --region %s, or set AWS_REGION",
-                  sending->region, sending->region);
+                  sending->region, SHELL(sending->region));
     forget_region(calling, sending);
     return ERR_UNAVAILABLE;
 }
