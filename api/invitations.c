@@ -36,6 +36,7 @@ static const struct json_member row_members[] = {
     {"by", MEMBER_TEXT, AT(by)},
     {"expires_ms", MEMBER_POSITIVE, AT(expires_ms)},
     {"removals", MEMBER_POSITIVE, AT(removals)},
+    {"generation", MEMBER_POSITIVE, AT(generation)},
 };
 const struct json_struct invitation_row_json = JSON_STRUCT(row_members);
 #undef SELF
@@ -106,9 +107,10 @@ static enum errc delete_file(const char *path, struct err *err) {
                : err_set(err, ERR_IO, "cannot delete %s: %s", path, strerror(errno));
 }
 
-/* Checks whether the invited region was removed. After a restart the local state may predate the
- * invitation, so a missing peer is treated as removed only if `is_current` is set. Below level 8
- * there is no removal counter, so a removal is detected only until the region is added again. The
+/* Checks whether the invited region was removed. A later generation counts as a removal, because
+ * the invited site has then been retired or replaced. After a restart the local state may predate
+ * the invitation, so a missing peer is treated as removed only if `is_current` is set. Below level
+ * 8 there is no removal counter, so a removal is detected only until the region is added again. The
  * invitation must be deleted before then. */
 static enum errc check_region(const struct service *service, const struct invitation_row *row,
                               bool is_current, bool *ret_is_removed) {
@@ -123,7 +125,8 @@ static enum errc check_region(const struct service *service, const struct invita
     view = view_new(service->engine);
     code = view != NULL ? view_peer(view, row->region, &peer) : ERR_NO_MEMORY;
     if (peer != NULL) {
-        *ret_is_removed = peer->has_removals ? peer->removals > row->removals : peer->removed;
+        *ret_is_removed = peer->generation > row->generation ||
+                          (peer->has_removals ? peer->removals > row->removals : peer->removed);
     }
     if (code == OK && is_current &&
         (peer == NULL || peer->addresses == NULL ||
@@ -196,8 +199,8 @@ enum errc invitations_take(const struct service *service, const uint8_t ticket[D
     }
     code = code == OK ? delete_file(path, err) : code;
     if (code == OK && is_removed) {
-        code = err_set(err, ERR_RESOURCE_NOT_FOUND, "%s was removed after it was invited.",
-                       head.row.region);
+        code = err_set(err, ERR_RESOURCE_NOT_FOUND,
+                       "%s was removed or retired after it was invited.", head.row.region);
     }
     if (code == OK && file.len > head.len) {
         buf_append(sealed, file.data + head.len, file.len - head.len);
@@ -232,7 +235,8 @@ static enum errc visit(const struct service *service, const char *path, struct w
     if (head.has_expired || is_removed) {
         if (delete_file(path, NULL) == OK && is_removed) {
             LOG_INFO("admin.invitation_ended", F_NODE("invitation", head.row.id),
-                     F_STR("region", head.row.region), F_STR("detail", "the region was removed"));
+                     F_STR("region", head.row.region),
+                     F_STR("detail", "the region was removed or retired"));
         }
         return OK;
     }

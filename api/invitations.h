@@ -34,7 +34,8 @@ struct invitation_row {
     uint64_t node; /* the node that holds the invitation */
     char by[ADMIN_BY_TEXT + 1];
     int64_t expires_ms;
-    uint64_t removals; /* the invited region's Peer.removals at the time of the invitation */
+    uint64_t removals;   /* the invited region's Peer.removals at the time of the invitation */
+    uint64_t generation; /* its Peer.generation at that time */
 };
 struct invitation_rows {
     struct invitation_row rows[LIMIT_INVITATIONS];
@@ -51,8 +52,8 @@ MUSTCHECK enum errc invitations_put(const char *data, const uint8_t ticket[DIGES
 /* Lists the invitations that can still be fetched. May return ERR_IO. */
 MUSTCHECK enum errc invitations_list(const struct service *service, struct invitation_rows *ret,
                                      struct err *err);
-/* Deletes the invitations that have expired, or whose region was removed. Returns how many files
- * are left. */
+/* Deletes the invitations that have expired, or whose region was removed or retired. Returns how
+ * many files are left. */
 size_t invitations_sweep(const struct service *service);
 /* Deletes an invitation, and describes it in *ret. May return ERR_RESOURCE_NOT_FOUND or ERR_IO. */
 MUSTCHECK enum errc invitations_revoke(const struct service *service, uint64_t id,
@@ -62,7 +63,8 @@ bool invitations_find(const struct service *service, const uint8_t ticket[DIGEST
                       struct invitation_row *ret);
 /* Appends the encrypted invitation to `sealed` and deletes its file. Only one of several concurrent
  * callers succeeds. Call this after a read barrier, because the local state is used to check
- * whether the invited region was removed. May return ERR_RESOURCE_NOT_FOUND or ERR_IO. */
+ * whether the invited region was removed or retired. May return ERR_RESOURCE_NOT_FOUND or ERR_IO.
+ */
 MUSTCHECK enum errc invitations_take(const struct service *service,
                                      const uint8_t ticket[DIGEST_SIZE], struct buf *sealed,
                                      struct err *err);

@@ -1,6 +1,7 @@
 /* Creates, lists, revokes and hands out invitations. Each node keeps its own invitations. */
 #include "api/admin/admin.h"
 #include "api/invitations.h"
+#include "api/serving/verdict.h"
 #include "base/node_id.h"
 #include "model/secret_id.h"
 
@@ -36,22 +37,24 @@ static enum errc read_removals(struct task *task, struct invitation_row *row) {
                        row->region, task->service->region);
     } else if (code == OK) {
         row->removals = peer->removals;
+        row->generation = peer->generation;
     }
     redoubt__peer__free_unpacked(peer, NULL);
     return code;
 }
 
-/* Revokes older invitations for `region`. Removing a region normally invalidates its invitations.
- * Below level 8, however, there is no removal counter, so this node cannot detect that the region
- * was removed and then added again. */
-static enum errc revoke_earlier(struct task *task, const char *region) {
+/* Revokes older invitations for the same region, or for the same node of this region. A spare
+ * invitation would outlast the removal of its node. Removing a region normally invalidates its
+ * invitations, but below level 8 this node cannot detect a removal that was undone. */
+static enum errc revoke_earlier(struct task *task, const struct invitation_row *row) {
     struct invitation_rows *rows = arena_alloc(task->arena, sizeof(*rows));
     enum errc code =
         rows != NULL ? invitations_list(task->service, rows, task->err) : ERR_NO_MEMORY;
     struct invitation_row revoked;
 
     for (size_t i = 0; code == OK && i < rows->n; i++) {
-        if (strcmp(rows->rows[i].region, region) == 0) {
+        if (strcmp(rows->rows[i].region, row->region) == 0 &&
+            (row->kind != INVITATION_NODE || strcmp(rows->rows[i].address, row->address) == 0)) {
             code = invitations_revoke(task->service, rows->rows[i].id, &revoked, task->err);
             code = code == ERR_RESOURCE_NOT_FOUND ? OK : code;
         }
@@ -77,12 +80,10 @@ static enum errc create_invitation(struct task *task) {
     }
     row->node = task_status(task)->id;
     row->expires_ms = world_wall_ms(service->world) + INVITATION_LIFETIME_S * 1000LL;
-    row->removals = 0;
+    row->removals = row->generation = 0;
     (void)snprintf(row->by, sizeof(row->by), "%s", task->by);
-    if (row->kind != INVITATION_NODE) {
-        code = read_removals(task, row);
-        code = code == OK ? revoke_earlier(task, row->region) : code;
-    }
+    code = row->kind != INVITATION_NODE ? read_removals(task, row) : OK;
+    code = code == OK ? revoke_earlier(task, row) : code;
     if (code == OK && invitations_sweep(service) >= LIMIT_INVITATIONS) {
         return err_set(task->err, ERR_LIMIT_EXCEEDED,
                        "There are already %d pending invitations. Let them expire, or run `redoubt "
@@ -151,9 +152,14 @@ static enum errc check_ticket(struct task *task) {
 }
 
 /* This runs after a read barrier, which fails on a partitioned or removed node. Such a node
- * therefore cannot hand out an invitation. */
+ * therefore cannot hand out an invitation. A retired site passes its own barrier. */
 static enum errc fetch_invitation(struct task *task) {
     const uint8_t *ticket = task->http->body.data;
+
+    if (serving_find(task->service, NULL, REASON(REPLACED)) != NULL) {
+        return err_set(task->err, ERR_RESOURCE_NOT_FOUND,
+                       "This site was retired or replaced, so its invitations are void.");
+    }
     const enum errc code = invitations_take(task->service, ticket, task->body, task->err);
 
     if (code == OK) {
