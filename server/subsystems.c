@@ -610,7 +610,8 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .joins_by_certificate = config->join_by_certificate,
                     .is_witness = config->is_witness,
                     .quotas = &config->quotas,
-                    .check_setting = stored_setting_check,
+                    .check_setting = config->allow_plain ? stored_setting_check_allowing_plain
+                                                         : stored_setting_check,
                     .settings = &parts->settings_board,
                     .endpoint = &parts->endpoint_board,
                     .rekey = &parts->rekey_board},

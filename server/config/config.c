@@ -4,6 +4,7 @@
 #include "crypto/tls/tls.h"
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
+#include "server/config/plain_url.h"
 #include "server/config/renewed_files.h"
 #include "server/config/settings.h"
 #include "server/config/stored_settings.h"
@@ -218,6 +219,17 @@ static enum errc check_api_listener(const struct config *config, struct err *err
     return OK;
 }
 
+/* A stored URL is checked when it is merged, so it is never the cause of this error. */
+static enum errc check_api_urls(const struct config *config, struct err *err) {
+    const char *why = plain_url_fault(config, config->public_url);
+
+    if (why != NULL) {
+        return err_set(err, ERR_INVALID_PARAMETER, "[api] public_url: %s", why);
+    }
+    why = plain_url_fault(config, config->api_url);
+    return why == NULL ? OK : err_set(err, ERR_INVALID_PARAMETER, "[api] url: %s", why);
+}
+
 /* Metrics reveal details of the installation, and are served without authentication. */
 enum errc config_check_metrics(const struct config *config, struct err *err) {
     if (config->metrics_listen[0] != '\0' && !address_is_loopback(config->metrics_listen) &&
@@ -280,7 +292,7 @@ static enum errc check_metrics_listener(const struct config *config, struct err 
 
 static void check(struct loading *loading, const char *path) {
     static enum errc (*const rules[])(const struct config *, struct err *) = {
-        check_api_listener, check_metrics_listener, check_audit, check_witness};
+        check_api_listener, check_api_urls, check_metrics_listener, check_audit, check_witness};
     struct err err;
 
     if (name_missing(loading, &err) != OK) {

@@ -6,6 +6,7 @@
 #include "base/folder.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls.h"
+#include "server/config/plain_url.h"
 #include "server/config/renewed_files.h"
 #include "server/config/settings.h"
 
@@ -30,6 +31,12 @@ static const char *take(struct config *config, const struct setting *setting, co
     setting_set_default(setting, config);
     if (value[0] != '\0') {
         why = setting_read(setting, reading, &given, config);
+    }
+    if (why == NULL && setting == setting_find_name(SETTING_PUBLIC_URL)) {
+        why = plain_url_fault(config, value);
+        if (why != NULL) {
+            setting_set_default(setting, config);
+        }
     }
     config->sources[setting - settings_table] = why == NULL ? source : SOURCE_INVALID;
     return why;
@@ -257,7 +264,6 @@ static enum errc check_in(struct config *config, const struct shared_settings *s
     const char *why = find_objection(setting, value);
     struct err cause;
 
-    config_set_defaults(config);
     stored_settings_merge(config, settings);
     why = why != NULL ? why : take(config, setting, value, SOURCE_ALL, &reading);
     if (why == NULL && value[0] != '\0' && check_place(setting, value, &cause) != OK) {
@@ -273,8 +279,8 @@ static enum errc check_in(struct config *config, const struct shared_settings *s
                                  setting_name(setting).text, why);
 }
 
-enum errc stored_setting_check(const struct shared_settings *settings, const char *name,
-                               const char *value, struct err *err) {
+static enum errc check_setting(const struct shared_settings *settings, const char *name,
+                               const char *value, bool allows_plain, struct err *err) {
     const struct setting *setting = setting_find_name(name);
 
     if (setting_is_authority(name)) {
@@ -292,9 +298,25 @@ enum errc stored_setting_check(const struct shared_settings *settings, const cha
         return OK;
     }
     struct config *config = calloc(1, sizeof(*config));
-    const enum errc code =
-        config != NULL ? check_in(config, settings, setting, value, err) : ERR_NO_MEMORY;
+
+    if (config == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    config_set_defaults(config);
+    config->allow_plain = allows_plain;
+    const enum errc code = check_in(config, settings, setting, value, err);
 
     config_free(config);
     return code;
+}
+
+enum errc stored_setting_check(const struct shared_settings *settings, const char *name,
+                               const char *value, struct err *err) {
+    return check_setting(settings, name, value, false, err);
+}
+
+enum errc stored_setting_check_allowing_plain(const struct shared_settings *settings,
+                                              const char *name, const char *value,
+                                              struct err *err) {
+    return check_setting(settings, name, value, true, err);
 }

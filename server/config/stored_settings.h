@@ -31,5 +31,7 @@ MUSTCHECK enum errc stored_settings_restore(const struct config *config, struct 
 
 /* Checks that the setting exists and can be stored, and that `value` is valid unless it is NULL. */
 setting_check_fn stored_setting_check;
+/* A node with [api] allow_plain uses this check, which also accepts a public URL without TLS. */
+setting_check_fn stored_setting_check_allowing_plain;
 
 #endif

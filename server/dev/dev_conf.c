@@ -190,7 +190,8 @@ static void put_api(struct page *page, const struct dev *dev, const struct dev_n
     if (dev->options->tls && !dev->options->is_test) { /* with --test, the front speaks TLS */
         put(page, "tls_cert", "node.crt");
         put(page, "tls_key", "node.key");
-    } else if (!host_is_loopback(dev->bind)) {
+    } else if (dev->options->is_test || !host_is_loopback(dev->bind)) {
+        /* With --test, the URL is the front's, which need not be loopback. */
         put(page, "allow_plain", "true");
     }
 }

@@ -47,7 +47,9 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
 
     const struct setting *setting = setting_find(given->section, given->key);
 
-    if (inheriting->is_shared_only && (setting == NULL || setting->change != CHANGE_SHARED)) {
+    /* The shared setting [api] public_url may need allow_plain. */
+    if (inheriting->is_shared_only && setting != setting_find("api", "allow_plain") &&
+        (setting == NULL || setting->change != CHANGE_SHARED)) {
         return OK;
     }
     (void)snprintf(name, sizeof(name), "%s %s", given->section, given->key);
