@@ -347,6 +347,15 @@ def test_accounts_stay_apart(instance, site):
     assert site.refusal(site.issue(), {"roleArn": role}).startswith("Unable to assume role")
 
 
+def test_a_sign_out_knows_the_subject_of_a_certificate(instance, site):
+    def sign_out(subject):
+        return subprocess.run([BINARY, "role", "sign-out", site.name, "--subject", subject, "--endpoint", instance.endpoint],
+                              env=instance.environment(), capture_output=True, timeout=60, check=False).returncode
+
+    subject = site.session(site.issue("CN=web,O=Example"))["sourceIdentity"]
+    assert (sign_out("web"), sign_out(subject)) == (1, 0)
+
+
 def test_the_audit_trail_names_the_certificate(instance, site):
     certificate, stranger = site.issue('CN=web "1"'), Certificate("CN=stranger")
     credentials = site.session(certificate)["credentials"]

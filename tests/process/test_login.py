@@ -310,6 +310,19 @@ def test_an_administrator_signs_one_person_out(place):
     assert "no user named nobody" in place.command("user", "sign-out", "nobody").stderr
 
 
+def test_a_sign_out_of_an_unknown_subject_fails(place):
+    (erin,), key = place.staff("erin"), place.user("sts:SetSourceIdentity")
+    role = assume(place.east, key, SourceIdentity="frank")
+    for name, subject in (("staff", "erni"), ("staff", "Erin"), ("staff", "somebody"), ("worker", "erin"), ("worker", "frank"),
+                          ("worker", key["UserName"])):
+        done = place.command("role", "sign-out", name, "--subject", subject)
+        assert (done.returncode, done.stdout) == (1, "") and f"no sign-in of this subject to the role {name}" in done.stderr, done
+    assert [state_of(place.east, keys) for keys in (erin, role)] == ["ok"] * 2
+    advised = done.stderr.split("`")[1].split()[1:]
+    assert "erin" in place.command(*advised).stdout
+    assert place.command("role", "sign-out", "STAFF", "--subject", "erin").returncode == 0 and state_of(place.east, erin) == ENDED
+
+
 def test_logins_and_sign_outs_need_no_home(place):
     """This test stops the home region, so it is the last one that uses `place`."""
     before, waiting = log_in(place.east, place.alice), Login(place.east).approve(place.alice)
