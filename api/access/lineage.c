@@ -12,6 +12,13 @@ enum {
     EXPIRY_STEP_MS = 5 * 60 * 1000,
 };
 
+/* A region that is cut off accepts a deactivated key, and issues sessions for it. The key's record
+ * must still exist when that region returns. */
+#define KEY_RECORD_MS (30LL * 24 * 3600 * 1000)
+/* In the row of a key's owner, this person stands for the sessions that name no key, because
+ * release 0.4.0 has issued them. No session's name can have a space. */
+#define OF_ANY_KEY    "any key"
+
 /* The lowest bit keeps an id from being SIGN_OUT_ALL. */
 static uint64_t id_of(const char *text) {
     uint8_t digest[DIGEST_SIZE];
@@ -51,6 +58,43 @@ struct sign_out lineage_record(const Redoubt__Session *session, const char *acce
                              .began_ms = lineage != NULL ? lineage->began_ms : session->issued_ms};
 }
 
+/* The result rises with each reactivation and restoration of the key. */
+static uint64_t period_of(const Redoubt__AccessKey *key) {
+    return key->lifted > key->restored ? key->lifted : key->restored;
+}
+
+struct key_state {
+    bool is_active;
+    uint64_t period;
+};
+
+/* A key that the directory lacks counts as inactive. */
+static enum errc read_key(const struct view *view, const char *key_id, struct key_state *ret) {
+    Redoubt__DirectoryEntry *entry = NULL;
+    struct directory_name name;
+    const enum errc code = directory_name(&name, DIRECTORY_ACCESS_KEY, "", key_id)
+                               ? view_directory_entry(view, name.text, &entry)
+                               : OK;
+
+    *ret = (struct key_state){.is_active = false};
+    if (entry != NULL) {
+        ret->is_active = entry->access_key->active;
+        ret->period = period_of(entry->access_key);
+    }
+    redoubt__directory_entry__free_unpacked(entry, NULL);
+    return code;
+}
+
+enum errc lineage_note_key(struct op_context *context, Redoubt__Session *session) {
+    struct key_state key;
+    const enum errc code = read_key(context->view, context->caller->access_key_id, &key);
+
+    session->origin_key = op_lend(context->caller->access_key_id);
+    session->origin_period = key.period;
+    session->has_origin_period = key.period != 0;
+    return code == OK ? OK : err_default(context->err, code);
+}
+
 static void inherit(Redoubt__Lineage *lineage, const struct caller *caller) {
     const Redoubt__Lineage *former = caller->session->lineage;
     const struct sign_out parent = lineage_record(caller->session, caller->access_key_id);
@@ -87,17 +131,20 @@ enum errc lineage_derive(struct op_context *context, Redoubt__Session *session) 
     redoubt__lineage__init(lineage);
     lineage->has_person = lineage->has_began_ms = true;
     lineage->ancestors = ancestors;
-    if (caller->session != NULL) {
-        inherit(lineage, caller);
-        session->parent_key = caller->session->parent_key;
-        session->has_parent_fingerprint = caller->session->has_parent_fingerprint;
-        session->parent_fingerprint = caller->session->parent_fingerprint;
-    } else {
+    session->lineage = lineage;
+    if (caller->session == NULL) {
         lineage->identity = op_lend(caller->user_id);
         lineage->person = lineage_person(session->name != NULL ? session->name : "");
         lineage->began_ms = context->now_ms;
+        return lineage_note_key(context, session);
     }
-    session->lineage = lineage;
+    inherit(lineage, caller);
+    session->parent_key = caller->session->parent_key;
+    session->has_parent_fingerprint = caller->session->has_parent_fingerprint;
+    session->parent_fingerprint = caller->session->parent_fingerprint;
+    session->origin_key = caller->session->origin_key;
+    session->has_origin_period = caller->session->has_origin_period;
+    session->origin_period = caller->session->origin_period;
     return OK;
 }
 
@@ -147,8 +194,46 @@ enum errc lineage_check_since(const struct view *view, const Redoubt__Session *s
     return code;
 }
 
-enum errc lineage_check(const struct view *view, const Redoubt__Session *session,
-                        const char *access_key_id) {
+struct key_row {
+    char identity[SIGN_OUT_IDENTITY_MAX + 1];
+};
+
+/* Only a key that a test has seeded can have an id that must be cut. */
+static struct key_row row_of_key(const char *key_id) {
+    struct key_row row = {""};
+
+    memcpy(row.identity, key_id, strnlen(key_id, SIGN_OUT_IDENTITY_MAX));
+    return row;
+}
+
+/* A record of a key has the key's period plus one as its person. */
+static enum errc check_key(const struct view *view, const Redoubt__Session *session,
+                           const char *key_id) {
+    AUTO(sign_outs_release) Redoubt__SignOuts *row = NULL;
+    const int64_t began_ms =
+        session->lineage != NULL ? session->lineage->began_ms : session->issued_ms;
+    enum errc code = view_sign_outs(view, row_of_key(key_id).identity, &row);
+    struct key_state key;
+
+    if (code != OK || row == NULL) {
+        return code;
+    }
+    code = read_key(view, key_id, &key);
+    const bool is_period_over = !key.is_active || key.period != session->origin_period;
+
+    for (size_t i = 0; code == OK && i < sign_outs_count(&row->records); i++) {
+        const struct sign_out record = sign_out_at(&row->records, i);
+
+        if (began_ms <= record.began_ms ||
+            (is_period_over && session->origin_period < record.person)) {
+            return ERR_EXPIRED_TOKEN;
+        }
+    }
+    return code;
+}
+
+static enum errc check_identity(const struct view *view, const Redoubt__Session *session,
+                                const char *access_key_id, bool may_be_of_any_key) {
     AUTO(sign_outs_release) Redoubt__SignOuts *row = NULL;
     const enum errc code = view_sign_outs(view, lineage_identity(session), &row);
 
@@ -157,12 +242,24 @@ enum errc lineage_check(const struct view *view, const Redoubt__Session *session
     }
     const Redoubt__Lineage *lineage = session->lineage;
     const struct sign_out own = lineage_record(session, access_key_id);
-    bool has_ended = sign_outs_end(&row->records, own.person, own.session, own.began_ms);
+    bool has_ended = sign_outs_end(&row->records, own.person, own.session, own.began_ms) ||
+                     (may_be_of_any_key && sign_outs_end(&row->records, lineage_person(OF_ANY_KEY),
+                                                         own.session, own.began_ms));
 
     for (size_t i = 0; !has_ended && lineage != NULL && i < lineage->n_ancestors; i++) {
         has_ended = sign_outs_find(&row->records, own.person, lineage->ancestors[i], NULL);
     }
     return has_ended ? ERR_EXPIRED_TOKEN : OK;
+}
+
+enum errc lineage_check(const struct view *view, const Redoubt__Session *session,
+                        const char *access_key_id) {
+    const char *key_id = session->origin_key != NULL ? session->origin_key : session->parent_key;
+    /* A person's session without a key comes from a node's socket. */
+    const enum errc code =
+        check_identity(view, session, access_key_id, key_id == NULL && !session->person);
+
+    return code == OK && key_id != NULL ? check_key(view, session, key_id) : code;
 }
 
 int64_t lineage_expiry_ms(int64_t needed_ms) {
@@ -205,4 +302,66 @@ enum errc lineage_end(struct op_context *context, const Redoubt__Session *sessio
 
     return merge != NULL ? op_propose(context, COMMAND_SIGN_OUTS_MERGE, &merge->base, ret)
                          : op_no_memory(context);
+}
+
+static enum errc add_row(struct arena *arena, const char *identity, const struct sign_out *record,
+                         Redoubt__SignOutsMerge *merge) {
+    const char *copy = arena_strdup(arena, identity);
+    const Redoubt__SignOutsMerge *one = copy != NULL ? lineage_command(arena, copy, record) : NULL;
+
+    if (one == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    merge->rows[merge->n_rows++] = one->rows[0];
+    return OK;
+}
+
+/* Adds a row for the key, and a row for its owner. */
+static enum errc add_key_rows(struct op_context *context, const Redoubt__AccessKey *key,
+                              Redoubt__SignOutsMerge *merge) {
+    struct sign_out record = {.person = period_of(key) + 1,
+                              .session = SIGN_OUT_ALL,
+                              .began_ms = context->now_ms,
+                              .expires_ms = lineage_expiry_ms(context->now_ms + KEY_RECORD_MS)};
+    enum errc code = add_row(context->arena, row_of_key(key->id).identity, &record, merge);
+    Redoubt__DirectoryEntry *user = NULL;
+    struct directory_name name;
+
+    if (code == OK && key->user != NULL &&
+        directory_name(&name, DIRECTORY_USER, key->account, key->user)) {
+        code = view_directory_entry(context->view, name.text, &user);
+    }
+    record.person = lineage_person(OF_ANY_KEY);
+    record.expires_ms = lineage_expiry_ms(context->now_ms + SIGN_OUT_LONGEST_MS);
+    if (code == OK) {
+        code =
+            add_row(context->arena, user != NULL ? user->user->id : key->account, &record, merge);
+    }
+    redoubt__directory_entry__free_unpacked(user, NULL);
+    return code;
+}
+
+enum errc lineage_end_keys(struct op_context *context, char *const *names, size_t n,
+                           const Redoubt__SignOutsMerge **ret) {
+    Redoubt__SignOutsMerge *merge = arena_alloc(context->arena, sizeof(*merge));
+    Redoubt__SignOuts **rows =
+        arena_alloc(context->arena, (2 * n + 1) * sizeof(Redoubt__SignOuts *));
+    enum errc code = OK;
+
+    if (merge == NULL || rows == NULL) {
+        return op_no_memory(context);
+    }
+    redoubt__sign_outs_merge__init(merge);
+    merge->rows = rows;
+    for (size_t i = 0; code == OK && i < n; i++) {
+        Redoubt__DirectoryEntry *entry = NULL;
+
+        if (directory_kind_of(names[i]) == DIRECTORY_ACCESS_KEY) {
+            code = view_directory_entry(context->view, names[i], &entry);
+        }
+        code = entry != NULL ? add_key_rows(context, entry->access_key, merge) : code;
+        redoubt__directory_entry__free_unpacked(entry, NULL);
+    }
+    *ret = merge->n_rows > 0 ? merge : NULL;
+    return code == OK ? OK : err_default(context->err, code);
 }

@@ -3,7 +3,11 @@
  * Sessions form chains: a login comes from the session that approved it, and a role's session from
  * the caller of AssumeRole. Every session of a chain names the chain's first identity and person,
  * so one row of records decides about it. Ending a session ends all that were derived from it.
- * Worker threads. */
+ *
+ * A chain that began with an access key also names that key and its period of activity. A new
+ * period begins whenever the key is reactivated or restored. The records in a key's own row name a
+ * period in place of a person. They therefore also end the sessions that a lagging region issues
+ * before it hears of the deactivation, and a reactivation revives none of them. Worker threads. */
 #ifndef API_ACCESS_LINEAGE_H
 #define API_ACCESS_LINEAGE_H
 
@@ -22,6 +26,8 @@ uint64_t lineage_person(const char *name);
  * login, whose credentials all have one id. */
 struct sign_out lineage_record(const Redoubt__Session *session, const char *access_key_id);
 
+/* Notes in `session` that its chain begins with the caller's access key. */
+MUSTCHECK enum errc lineage_note_key(struct op_context *context, Redoubt__Session *session);
 /* Notes in `session`, whose name must be set, that the caller's credentials obtain it. A session
  * that a login or a console session obtains ends with their access key, user or role. */
 MUSTCHECK enum errc lineage_derive(struct op_context *context, Redoubt__Session *session);
@@ -50,5 +56,9 @@ const Redoubt__SignOutsMerge *lineage_command(struct arena *arena, const char *i
 /* Builds the command that ends a session, which would otherwise last until `end_ms`. */
 MUSTCHECK enum errc lineage_end(struct op_context *context, const Redoubt__Session *session,
                                 int64_t end_ms, struct op_command *ret);
+/* Builds the command that ends the sessions of the access keys among the directory entries `names`,
+ * which are about to be deactivated or deleted. *ret is NULL if there is no key among them. */
+MUSTCHECK enum errc lineage_end_keys(struct op_context *context, char *const *names, size_t n,
+                                     const Redoubt__SignOutsMerge **ret);
 
 #endif

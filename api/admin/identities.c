@@ -3,6 +3,7 @@
  * Only the home region changes identities, so the pipeline forwards changes to that region. Before
  * it deletes an account, the home region asks every other region whether the account has
  * secrets. */
+#include "api/access/lineage.h"
 #include "api/access/session_keys.h"
 #include "api/admin/admin.h"
 #include "api/audit_shape.h"
@@ -88,6 +89,25 @@ static enum errc refusal_of(struct task *task, enum errc code) {
     return code;
 }
 
+static bool can_end_sessions(struct task *task) {
+    return task_status(task)->level >= LEVEL_OF_SIGN_OUTS;
+}
+
+/* Unlike IAM's API, an administrator's deactivation or deletion of an access key ends its sessions.
+ * They end first, because an interrupted request could not be repeated once the key is gone. */
+static enum errc end_sessions_of_keys(struct task *task, char *const *names, size_t n,
+                                      task_fn *then) {
+    const Redoubt__SignOutsMerge *merge = NULL;
+    const enum errc code =
+        can_end_sessions(task) ? lineage_end_keys(task->context, names, n, &merge) : OK;
+
+    if (code != OK) {
+        return code;
+    }
+    return merge != NULL ? task_propose(task, COMMAND_SIGN_OUTS_MERGE, &merge->base, then)
+                         : then(task);
+}
+
 /* --- ApplyIdentities --- */
 
 struct plan {
@@ -116,6 +136,12 @@ static enum errc record_changes(struct task *task) {
     return OK;
 }
 
+static enum errc propose_plan(struct task *task) {
+    const struct plan *plan = task->work;
+
+    return task_propose(task, COMMAND_DIRECTORY_CHANGE, &plan->change->base, record_changes);
+}
+
 static task_fn region_answered;
 
 /* Asks the next peer whether the accounts to be deleted have secrets. After the last peer, proposes
@@ -135,9 +161,9 @@ static enum errc continue_plan(struct task *task) {
         memcpy(plan->region, next, sizeof(next));
         return task_call(task, &spec, region_answered);
     }
-    return task->record.is_skipped
-               ? OK
-               : task_propose(task, COMMAND_DIRECTORY_CHANGE, &plan->change->base, record_changes);
+    return task->record.is_skipped ? OK
+                                   : end_sessions_of_keys(task, plan->change->deletes,
+                                                          plan->change->n_deletes, propose_plan);
 }
 
 static enum errc region_answered(struct task *task) {
@@ -278,6 +304,8 @@ struct iam_call {
     struct iam_reply out;
     struct caller root;
     struct op_context context;
+    struct op_command command;
+    bool has_ended_sessions;
 };
 
 /* Sets the account and the user of `call` to the owner of the access key `call->in.key_id`. */
@@ -396,7 +424,7 @@ static enum errc reply_call(struct task *task) {
     const struct iam_call *call = task->work;
 
     if (call->op->out == NULL) {
-        buf_append_str(task->body, "{}");
+        buf_append_str(task->body, call->has_ended_sessions ? "{\"sessions_ended\":true}" : "{}");
         return OK;
     }
     audit_shape_write(&task->record.results, call->op->out, &call->out);
@@ -416,10 +444,29 @@ static enum errc call_committed(struct task *task) {
     return code == OK ? reply_call(task) : code;
 }
 
+static enum errc propose_call(struct task *task) {
+    const struct iam_call *call = task->work;
+
+    return task_propose(task, call->command.type, call->command.message, call_committed);
+}
+
+static bool withdraws_key(const struct iam_call *call) {
+    return strcmp(call->op->name, "DeleteAccessKey") == 0 ||
+           (strcmp(call->op->name, "UpdateAccessKey") == 0 &&
+            strcmp(call->in.status, "Inactive") == 0);
+}
+
+static enum errc withdraw_key(struct task *task, struct iam_call *call) {
+    struct directory_name name;
+
+    CHECK(directory_name(&name, DIRECTORY_ACCESS_KEY, "", call->in.key_id)); /* the key exists */
+    call->has_ended_sessions = can_end_sessions(task);
+    return end_sessions_of_keys(task, (char *[]){name.text}, 1, propose_call);
+}
+
 static enum errc change_identities(struct task *task) {
     const struct identity_ground ground = ground_of(task);
     struct iam_call *call = task_work_new(task, sizeof(*call), NULL);
-    struct op_command command = {.message = NULL};
     enum errc code = call != NULL ? read_call(task, call) : ERR_NO_MEMORY;
 
     if (code != OK) {
@@ -434,11 +481,13 @@ static enum errc change_identities(struct task *task) {
     /* UpdateAccessKey can deactivate a key in any region. Its command refuses all else there. */
     code = strcmp(call->op->name, "UpdateAccessKey") != 0 ? check_home(task) : OK;
     code = code == OK ? check_account(task, call->root.account) : code;
-    code = code == OK ? call->op->prepare(&call->context, &call->in, &command) : code;
-    call->context.made = command.made;
+    code = code == OK ? call->op->prepare(&call->context, &call->in, &call->command) : code;
+    call->context.made = call->command.made;
     call->context.view = NULL; /* the view is invalid once this function returns */
-    return code == OK ? task_propose(task, command.type, command.message, call_committed)
-                      : refusal_of(task, code);
+    if (code != OK) {
+        return refusal_of(task, code);
+    }
+    return withdraws_key(call) ? withdraw_key(task, call) : propose_call(task);
 }
 
 static enum errc choose_region(struct task *task) {
@@ -453,7 +502,8 @@ static enum errc choose_region(struct task *task) {
 const struct op op_admin_change_identities = {
     ADMIN_OP(WRITE, "ChangeIdentities", "POST /v1/identities/call", FOR_ADMINISTRATORS | VIA_PEER),
     .summary = "Call the IAM operation named in `how` as the root of any account. `document` holds "
-               "the IAM request, and the IAM reply is returned",
+               "the IAM request, and the IAM reply is returned. Deactivating or deleting an access "
+               "key also ends its sessions, and the reply then has `sessions_ended`",
     .in = &call_shape,
     .out = &op_nothing_shape,
     .equals_root = true,

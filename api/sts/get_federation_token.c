@@ -1,5 +1,6 @@
 /* GetFederationToken: a user or root user issues temporary credentials for a federated user. The
  * session gets the intersection of the issuer's permissions and the session policies. */
+#include "api/access/lineage.h"
 #include "api/access/managed_policy.h"
 #include "api/access/session_tags.h"
 #include "api/operations/op.h"
@@ -90,6 +91,8 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     if (session.policy == NULL && session.n_policy_arns == 0) {
         session.policy = op_lend(MANAGED_POLICY_GONE); /* without a policy, it has no permissions */
     }
-    code = sts_issue(context, &session, sts_own_seconds(context, in->seconds), &issued);
+    code = lineage_note_key(context, &session);
+    code = code == OK ? sts_issue(context, &session, sts_own_seconds(context, in->seconds), &issued)
+                      : code;
     return code == OK ? fill_reply(context, in->name, issued, out) : code;
 }

@@ -1,4 +1,5 @@
 /* GetSessionToken: issues temporary credentials for the caller itself. */
+#include "api/access/lineage.h"
 #include "api/sts/sts_session.h"
 
 #define IN(X)                                                                                      \
@@ -38,7 +39,9 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         session.entry = op_lend(caller->entry);
         session.entry_id = op_lend(caller->user_id);
     }
-    code = sts_issue(context, &session, sts_own_seconds(context, in->seconds), &issued);
+    code = lineage_note_key(context, &session);
+    code = code == OK ? sts_issue(context, &session, sts_own_seconds(context, in->seconds), &issued)
+                      : code;
     if (code == OK) {
         out->credentials = &issued->credentials;
     }

@@ -1,6 +1,7 @@
 #include "api/sts/sts_session.h"
 
 #include "api/access/directory_position.h"
+#include "api/access/lineage.h"
 #include "api/access/managed_policy.h"
 #include "api/access/used_keys.h"
 #include "api/iam/iam_directory.h"
@@ -192,7 +193,7 @@ enum errc sts_bind_to_key(struct op_context *context, Redoubt__Session *session)
         session->entry_id = op_lend(caller->user_id);
     }
     if (identity == NULL) {
-        return OK;
+        return lineage_note_key(context, session);
     }
     uint8_t *fingerprint = arena_alloc(context->arena, DIGEST_SIZE);
 

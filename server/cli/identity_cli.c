@@ -231,10 +231,30 @@ static enum errc run_list_keys(struct cli *cli, struct err *err) {
 
 /* The command's `data` is the key's new status, or NULL to delete the key. */
 static enum errc run_change_key(struct cli *cli, struct err *err) {
-    const char *status = cli->command->data;
+    AUTO(json_text_release) json_t *reply = NULL;
+    const char *status = cli->command->data, *id = arg_text(cli, "id");
+    const char *done = status != NULL ? "Deactivated" : "Deleted";
+    const enum errc code = iam(cli, NULL, status != NULL ? "UpdateAccessKey" : "DeleteAccessKey",
+                               MEMBERS("AccessKeyId", id, "Status", status), &reply, err);
 
-    return iam(cli, NULL, status != NULL ? "UpdateAccessKey" : "DeleteAccessKey",
-               MEMBERS("AccessKeyId", arg_text(cli, "id"), "Status", status), NULL, err);
+    if (code != OK) {
+        return code;
+    }
+    if (status != NULL && strcmp(status, "Active") == 0) {
+        print(cli_notes(cli), "Activated the access key %s.\n", id);
+    } else if (member_bool(reply, "sessions_ended")) {
+        print(cli_notes(cli),
+              "%s the access key %s, and ended the sessions and logins that began with it.\n"
+              "Other regions follow within seconds, or when their link returns.\n",
+              done, id);
+    } else {
+        return err_set(err, ERR_LEVEL,
+                       "%s the access key %s, but its sessions still work, because the upgrade of "
+                       "the identities' home is not finished. Sign the key's user out, or end "
+                       "everybody's sessions with: redoubt key end-sessions",
+                       status != NULL ? "deactivated" : "deleted", id);
+    }
+    return OK;
 }
 
 /* --- policies and group members --- */
@@ -683,7 +703,9 @@ const struct command identity_commands[] = {
      .columns = COLUMNS(COL("ACCESS KEY", "id"), COL("STATUS", "status"))},
     {.words = "access-key deactivate",
      .works_anywhere = true,
-     .summary = "Deactivate an access key, so that its requests are refused at once",
+     .summary = "Deactivate an access key, and end its sessions",
+     .description = "The sessions, assumed roles and logins that began with the key end in every "
+                    "region. Activating the key again does not revive them.",
      .args = ARGS(KEY_ID, OPT_SERVER),
      .example = "AKIAIOSFODNN7EXAMPLE",
      .run = run_change_key,
@@ -697,7 +719,7 @@ const struct command identity_commands[] = {
      .data = "Active"},
     {.words = "access-key delete",
      .works_anywhere = true,
-     .summary = "Delete an access key",
+     .summary = "Delete an access key, and end its sessions",
      .args = ARGS(KEY_ID, OPT_SERVER),
      .example = "AKIAIOSFODNN7EXAMPLE",
      .run = run_change_key},

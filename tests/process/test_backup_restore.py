@@ -164,7 +164,7 @@ def test_what_was_taken_away_since_is_named(world):
     sts = world.client(EAST, service="sts", access_key=kept["AccessKeyId"], secret_key=kept["SecretAccessKey"])
     session = sts.get_session_token()["Credentials"]
     run(world, EAST, "user", "sign-out", "same", "--account", ACCOUNT, *config)
-    changed = world.client(EAST, service="iam").get_user(UserName="changed")["User"]["UserId"]
+    changed, same = (world.client(EAST, service="iam").get_user(UserName=name)["User"]["UserId"] for name in ("changed", "same"))
     wait_safe(world, EAST)
     moment = now()
     client.put_secret_value(SecretId="one", SecretString="new")
@@ -185,7 +185,9 @@ def test_what_was_taken_away_since_is_named(world):
     assert f"user/{ACCOUNT}/gone" in paragraphs["These identities were deleted"]
     assert f"access-key/{disabled['AccessKeyId']}" in paragraphs["These access keys were disabled"]
     assert f"user/{ACCOUNT}/changed" in said and f"kms-key/{ACCOUNT}/{made}" in said and "session-key/" in said
-    assert paragraphs["Sessions of these identities were signed out"].partition("end-sessions:")[2].split() == [f"sign-out/{changed}"]
+    signed_out = changed, deleted["AccessKeyId"], ACCOUNT, disabled["AccessKeyId"], same  # a key's sessions end with the key
+    assert paragraphs["Sessions of these identities were signed out"].partition("end-sessions:")[2].split() == sorted(
+        f"sign-out/{identity}" for identity in signed_out)
     assert kept["AccessKeyId"] not in said and f"user/{ACCOUNT}/same" not in said
     assert "1 join token." in said and "later changes are undone" in said
     world.start(EAST)

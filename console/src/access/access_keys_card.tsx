@@ -18,7 +18,8 @@ import {
   Time,
   useConfirm,
 } from "../design";
-import { useIam, useSession } from "../session/context";
+import { useCall, useIam, useSession } from "../session/context";
+import { useMay } from "../session/rights";
 import { useListOf, useMayOn } from "./directory";
 import { arnOf, memberOf, type Principal } from "./iam";
 import { Effect } from "./own_access";
@@ -85,6 +86,27 @@ function NewKey({ created, onClose }: { created: AccessKey; onClose: () => void 
   );
 }
 
+/** An administrator's call also ends the key's sessions. IAM's call leaves them alive, as in AWS. */
+function useWithdrawal() {
+  const [iam, call] = [useIam(), useCall()];
+  const { account } = useSession();
+  const endsSessions = useMay("redoubt:ChangeIdentities") === true;
+  const withdraw = async (how: string, input: Record<string, string>) => {
+    if (!endsSessions) {
+      await iam(how, input);
+      return;
+    }
+    const reply = await call<{ sessions_ended?: boolean }>("redoubt.ChangeIdentities", { how, account, document: JSON.stringify(input) });
+    if (reply.sessions_ended !== true) {
+      throw new Error("The key is refused, but its sessions still work, because the upgrade is not finished. Use End sessions.");
+    }
+  };
+  const sessions = endsSessions
+    ? "The sessions that began with this key end for good."
+    : "Its sessions keep working. If the key has leaked, ask an administrator to end the user's sessions.";
+  return { withdraw, sessions };
+}
+
 export function AccessKeysCard({ user }: { user: Principal }) {
   const iam = useIam();
   const keys = useListOf<AccessKey>(user, "ListAccessKeys", "AccessKeyMetadata");
@@ -95,6 +117,7 @@ export function AccessKeysCard({ user }: { user: Principal }) {
   const creating = useAction(keys.query.reload);
   const { confirm, dialog } = useConfirm(keys.query.reload);
   const who = memberOf(user);
+  const { withdraw, sessions } = useWithdrawal();
 
   const create = async () => setCreated((await iam<{ AccessKey: AccessKey }>("CreateAccessKey", who)).AccessKey);
   const setActive = (AccessKeyId: string, isActive: boolean) => {
@@ -107,9 +130,9 @@ export function AccessKeysCard({ user }: { user: Principal }) {
       effect: isActive ? (
         `Everybody who has this key can act as ${user.name} again.`
       ) : (
-        <Effect subject={user}>Programs that use this key are refused until you activate it again.</Effect>
+        <Effect subject={user}>Programs that use this key are refused until you activate it again. {sessions}</Effect>
       ),
-      act: () => iam("UpdateAccessKey", { ...who, AccessKeyId, Status: isActive ? "Active" : "Inactive" }),
+      act: () => (isActive ? iam : withdraw)("UpdateAccessKey", { ...who, AccessKeyId, Status: isActive ? "Active" : "Inactive" }),
     });
   };
   const remove = (AccessKeyId: string) =>
@@ -118,8 +141,8 @@ export function AccessKeysCard({ user }: { user: Principal }) {
       label: "Delete",
       typed: user.name,
       done: "Deleted the access key.",
-      effect: <Effect subject={user}>Programs that use this key are refused from now on. The key cannot be restored.</Effect>,
-      act: () => iam("DeleteAccessKey", { ...who, AccessKeyId }),
+      effect: <Effect subject={user}>Programs that use this key are refused from now on. The key cannot be restored. {sessions}</Effect>,
+      act: () => withdraw("DeleteAccessKey", { ...who, AccessKeyId }),
     });
   const menu = ({ AccessKeyId: id, Status: status }: AccessKey) => (
     <Menu

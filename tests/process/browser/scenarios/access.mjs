@@ -116,6 +116,18 @@ slowTest("inline policies lose no update", async (t) => {
   );
 });
 
+slowTest("an administrator's deactivation ends the key's sessions", async (t) => {
+  const user = await t.user({ Action: "secretsmanager:ListSecrets" });
+  const { Credentials } = await t.api.as(user).sts("GetSessionToken");
+  const session = t.api.as({ id: Credentials.AccessKeyId, secret: Credentials.SecretAccessKey, token: Credentials.SessionToken });
+  const works = () => session.sts("GetCallerIdentity").then(Boolean, () => false);
+  const page = await t.signIn({ route: `access/users/${user.name}` });
+  await confirms(page, () => choose(page, `Actions for ${user.id}`, "Deactivate"), "Deactivate", works);
+  await choose(page, `Actions for ${user.id}`, "Activate");
+  await finish(page, "Activate");
+  assert.equal(await works(), false);
+});
+
 slowTest("a user's keys, policies, boundary, groups and sessions", async (t) => {
   const [name, group] = [t.unique("person"), t.unique("crew")];
   const who = { UserName: name };
