@@ -195,6 +195,15 @@ static void list_backups(struct cli *cli, const struct name_list *names) {
     pager_end(cli, &pager);
 }
 
+static bool has_restorable_span(const struct coverage *coverage) {
+    for (size_t i = 0; i < coverage->n_spans; i++) {
+        if (coverage->spans[i].why[0] == '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum errc run_list(struct cli *cli, struct err *err) {
     struct backup_source source = BACKUP_SOURCE_OF(cli);
     struct coverage coverage = {.spans = NULL};
@@ -216,6 +225,13 @@ static enum errc run_list(struct cli *cli, struct err *err) {
     if (code == OK && coverage.survey.names.n == 0) {
         code = err_set(err, ERR_RESOURCE_NOT_FOUND, "the target holds no backup of region %s",
                        cli->server.region);
+    } else if (code == OK && !has_restorable_span(&coverage)) {
+        print(stderr, "redoubt: no time can be restored from this target. %s\n",
+              coverage.locked > 0
+                  ? "If its backups need a former root key, add --root-key FILE or --recovery-key "
+                    "FILE"
+                  : "If the region is running, take a new backup with redoubt backup create");
+        cli->status = EXIT_FAILURE;
     }
     coverage_fini(&coverage);
     return backup_source_close(&source, code, err);

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+import groups
 from backups import backup, burn, configure, make_recovery_key, wait_safe
 from cluster import Cluster, eventually
 from releases import release_binary
@@ -64,10 +65,13 @@ def lost_region():
 def test_list_promises_only_what_restores(lost, tmp_path, kind, how):
     target = shutil.copytree(lost.folder / "target", tmp_path / "target")
     harm(target, kind, how)
-    listed = ask(lost, "list", "--from", target)
+    as_json, as_text = (groups.run(lost, REGION, "backup", "list", "--from", str(target), *words) for words in (["--json"], []))
+    for done in (as_json, as_text):
+        assert (done.returncode, "no time can be restored" in done.stderr) == ((0, False) if kind == "segment" else (1, True)), done
+    listed = json.loads(as_json.stdout)
     assert ["error" in span for span in listed["spans"]] == ([False, True] if kind == "segment" else [True]), listed
     assert [(fault["missing"], fault["current"]) for fault in listed["faults"]] == [(how == "removed", True)]
-    assert "nothing: " in (text := backup(lost, REGION, "list", "--from", target))
+    assert "nothing: " in (text := as_text.stdout)
     backup(lost, REGION, "verify", "--from", target, fails=True)
     backup(lost, REGION, "restore", "--from", target, fails=True)
     if kind == "segment":
