@@ -4,28 +4,48 @@
 
 #include <string.h>
 
+/* *ret borrows from *ret_backup, which the caller owns. */
+static enum errc find_rest_of_log(const struct restored *restored, struct repository *repository,
+                                  struct since_options *ret, Redoubt__Backup **ret_backup,
+                                  struct err *err) {
+    const struct rebuilt *rebuilt = &restored->rebuilt;
+    const enum errc code = backup_read(repository, rebuilt->backup, ret_backup, err);
+
+    *ret = (struct since_options){
+        .repository = repository,
+        .engine = rebuilt->engine,
+        .series = code == OK && (*ret_backup)->series != NULL ? (*ret_backup)->series : "",
+        .index = rebuilt->index,
+        .moment_ms = rebuilt->is_exact ? restored->at_ms : rebuilt->moment_ms};
+    return code;
+}
+
 enum errc restored_read_since(struct restored *restored, struct repository *repository,
                               int64_t now_ms, struct err *err) {
-    const struct rebuilt *rebuilt = &restored->rebuilt;
-    struct since_options options = {.repository = repository,
-                                    .engine = rebuilt->engine,
-                                    .index = rebuilt->index,
-                                    .now_ms = now_ms,
-                                    .moment_ms =
-                                        rebuilt->is_exact ? restored->at_ms : rebuilt->moment_ms};
+    struct since_options options;
     Redoubt__Backup *backup = NULL;
     struct err why;
-    const enum errc code = backup_read(repository, rebuilt->backup, &backup, err);
+    const enum errc code = find_rest_of_log(restored, repository, &options, &backup, err);
 
-    if (code != OK) {
-        return code;
-    }
-    options.series = backup->series != NULL ? backup->series : "";
-    if (since_read(&options, &restored->since, &why) != OK) {
+    options.now_ms = now_ms;
+    if (code == OK && since_read(&options, &restored->since, &why) != OK) {
         memcpy(restored->since_why, why.message, sizeof(restored->since_why));
     }
     redoubt__backup__free_unpacked(backup, NULL);
-    return OK;
+    return code;
+}
+
+enum errc restored_read_guards(const struct restored *restored, struct repository *repository,
+                               struct later_guards *ret, struct err *err) {
+    struct since_options options;
+    Redoubt__Backup *backup = NULL;
+    const enum errc code = find_rest_of_log(restored, repository, &options, &backup, err);
+
+    if (code == OK) {
+        later_guards_read(&options, ret);
+    }
+    redoubt__backup__free_unpacked(backup, NULL);
+    return code;
 }
 
 /* Called when the log ends before the requested time. Sets `gap_ms` to the next backup's date if

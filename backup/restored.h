@@ -3,6 +3,7 @@
 #define BACKUP_RESTORED_H
 
 #include "backup/detour.h"
+#include "backup/later_guards.h"
 #include "backup/since.h"
 
 struct restored {
@@ -23,5 +24,9 @@ MUSTCHECK enum errc restored_review(struct restored *restored, struct repository
 /* Fills in only `since` and `since_why`. Sign-outs that have expired by `now_ms` are left out. */
 MUSTCHECK enum errc restored_read_since(struct restored *restored, struct repository *repository,
                                         int64_t now_ms, struct err *err);
+/* Finds the secrets whose guards changed after the restored state. *ret must be zeroed first. */
+MUSTCHECK enum errc restored_read_guards(const struct restored *restored,
+                                         struct repository *repository, struct later_guards *ret,
+                                         struct err *err);
 
 #endif

@@ -38,8 +38,6 @@ struct reading {
     size_t n, room;
     uint64_t place;
     int64_t after_ms, now_ms;
-    bool is_restored_series; /* in this series, entries count whatever their dates */
-    bool is_later;           /* the most recent entry that has a date is later than `after_ms` */
     bool is_cut;
 };
 
@@ -258,7 +256,9 @@ static void note_identities(struct reading *reading, const Redoubt__GroupReceive
     }
 }
 
-static void note_command(struct reading *reading, uint16_t type, const ProtobufCMessage *message) {
+static void note_command(void *arg, uint16_t type, const ProtobufCMessage *message,
+                         int64_t date_ms) {
+    struct reading *reading = arg;
     const Redoubt__DirectoryChange *change = (const Redoubt__DirectoryChange *)message;
     const Redoubt__DirectoryCopy *copy = (const Redoubt__DirectoryCopy *)message;
     const Redoubt__KeyCreate *create = (const Redoubt__KeyCreate *)message;
@@ -291,19 +291,28 @@ static bool is_of_interest(uint16_t type) {
            type == COMMAND_SIGN_OUTS_MERGE;
 }
 
+/* --- walking the log --- */
+
+struct walk {
+    const struct since_reader *reader;
+    int64_t after_ms;
+    int64_t date_ms;         /* the date of the most recent entry that has one */
+    bool is_restored_series; /* in this series, entries count whatever their dates */
+};
+
 /* Commands that this release cannot decode are ignored. */
-static void note_entry(struct reading *reading, const struct core_entry *entry) {
+static void note_entry(const struct walk *walk, const struct core_entry *entry) {
     struct envelope envelope;
     size_t at = 0, used;
 
     while (at < entry->len &&
            envelope_next(entry->data + at, entry->len - at, &envelope, &used) == OK) {
-        if (is_of_interest(envelope.type)) {
+        if (walk->reader->wants(envelope.type)) {
             ProtobufCMessage *message =
                 protobuf_c_message_unpack(command_kind_find(envelope.type)->descriptor, NULL,
                                           envelope.payload_len, envelope.payload);
             if (message != NULL) {
-                note_command(reading, envelope.type, message);
+                walk->reader->each(walk->reader->arg, envelope.type, message, walk->date_ms);
                 protobuf_c_message_free_unpacked(message, NULL);
             }
         }
@@ -312,15 +321,15 @@ static void note_entry(struct reading *reading, const struct core_entry *entry) 
 }
 
 static size_t note_part(void *arg, const struct series_part *part) {
-    struct reading *reading = arg;
+    struct walk *walk = arg;
 
     for (size_t i = 0; i < part->n; i++) {
         if (part->dates_ms[i] != 0) {
-            reading->is_later = part->dates_ms[i] > reading->after_ms;
+            walk->date_ms = part->dates_ms[i];
         }
         if (part->entries[i].type == CORE_COMMAND &&
-            (reading->is_restored_series || reading->is_later)) {
-            note_entry(reading, &part->entries[i]);
+            (walk->is_restored_series || walk->date_ms > walk->after_ms)) {
+            note_entry(walk, &part->entries[i]);
         }
     }
     return part->n;
@@ -333,8 +342,9 @@ static bool take_first(void *arg, const char *name) {
 
 /* Reads the rest of the log series that was restored, and then all later series. Later series exist
  * if the log had a gap, or if the region was restored before. */
-static enum errc read_log(const struct since_options *options, struct reading *reading,
-                          struct err *err) {
+enum errc since_each_command(const struct since_options *options, const struct since_reader *reader,
+                             struct err *err) {
+    struct walk walk = {.reader = reader, .after_ms = options->moment_ms};
     struct repository *repository = options->repository;
     struct name_list list;
     uint64_t next;
@@ -352,10 +362,10 @@ static enum errc read_log(const struct since_options *options, struct reading *r
             (void)snprintf(folder, sizeof(folder), SERIES_FOLDER "%s/", list.names[i]);
             code = repository_list(repository, folder, take_first, &from, err);
         }
-        reading->is_restored_series = order == 0;
-        reading->is_later = false;
+        walk.is_restored_series = order == 0;
+        walk.date_ms = options->moment_ms;
         if (code == OK && from > 0) {
-            code = series_read(repository, list.names[i], from, note_part, reading, &next, err);
+            code = series_read(repository, list.names[i], from, note_part, &walk, &next, err);
         }
     }
     name_list_free(&list);
@@ -461,11 +471,13 @@ static enum errc judge_all(struct reading *reading, struct engine *engine, struc
 
 enum errc since_read(const struct since_options *options, struct since *ret, struct err *err) {
     struct reading reading = {.after_ms = options->moment_ms, .now_ms = options->now_ms};
+    const struct since_reader reader = {
+        .wants = is_of_interest, .each = note_command, .arg = &reading};
     struct err why;
     enum errc code, judged;
 
     *ret = (struct since){.n = 0};
-    code = read_log(options, &reading, err);
+    code = since_each_command(options, &reader, err);
     judged = judge_all(&reading, options->engine, ret, &why);
     ret->is_cut = reading.is_cut;
     for (size_t i = 0; i < reading.n; i++) {

@@ -6,6 +6,7 @@
 #include "backup/repository.h"
 #include "storage/engine/engine.h"
 
+#include <protobuf-c/protobuf-c.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -53,5 +54,17 @@ struct since_options {
 MUSTCHECK enum errc since_read(const struct since_options *options, struct since *ret,
                                struct err *err);
 void since_free(struct since *since);
+
+struct since_reader {
+    bool (*wants)(uint16_t type);
+    /* Borrows the decoded command. `date_ms` is the date of its log entry. */
+    void (*each)(void *arg, uint16_t type, const ProtobufCMessage *command, int64_t date_ms);
+    void *arg;
+};
+
+/* Passes the wanted commands after the restored state to the reader, in the order of the log. It
+ * stops at the first part of the log that is unreadable, and returns that error. */
+MUSTCHECK enum errc since_each_command(const struct since_options *options,
+                                       const struct since_reader *reader, struct err *err);
 
 #endif

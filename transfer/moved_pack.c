@@ -86,6 +86,7 @@ static bool pack(struct packing *packing, bool is_bare, struct moved_place *plac
 
     past->secret = packing->secret->record;
     past->has_is_plain = past->is_plain = packing->secret->is_plain;
+    past->has_restores_settings = past->restores_settings = packing->secret->restores_settings;
     past->has_is_bare = past->is_bare = is_bare;
     past->has_is_rest = past->is_rest = before > 0;
     add_links(packing);

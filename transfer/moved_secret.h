@@ -25,6 +25,7 @@ struct moved_secret {
     char account[LIMIT_ACCOUNT + 1]; /* the owning account at the source, or "" if none */
     /* The source has only a name and a value, so an existing secret keeps its other attributes. */
     bool is_plain;
+    bool restores_settings;     /* a restore must add the replicas too, as an import does */
     bool is_policy_unknown;     /* the source withheld the resource policy; `note` says why */
     bool is_behind;             /* a part was not found, perhaps because the source's reads lag */
     bool lacks_pending;         /* its AWSPENDING version has no value, and is left out */

@@ -1,12 +1,15 @@
 #include "api/restore/import_plan.h"
 
 #include "api/restore/plan.h"
+#include "base/shell.h"
 #include "model/json_guard.h"
 #include "model/policy.h"
 #include "model/policy_retarget.h"
 #include "model/secret_id.h"
 #include "replication/inbound_check.h"
 #include "state/commands/state.h"
+#include "storage/groups/group_keys.h"
+#include "storage/secret_tags.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -55,19 +58,6 @@ static bool versions_are_equal(struct plan *plan) {
     return true;
 }
 
-static bool tags_are_equal(const Redoubt__Secret *a, const Redoubt__Secret *b) {
-    bool is_equal = a->n_tags == b->n_tags;
-
-    for (size_t i = 0; is_equal && i < a->n_tags; i++) {
-        is_equal = false;
-        for (size_t k = 0; !is_equal && k < b->n_tags; k++) {
-            is_equal = strcmp(a->tags[i]->key, b->tags[k]->key) == 0 &&
-                       texts_are_equal(a->tags[i]->value, b->tags[k]->value);
-        }
-    }
-    return is_equal;
-}
-
 /* Returns true if this region's secret has not changed since it was imported, and the incoming
  * secret is at least as new as that import. */
 static bool is_as_imported(const struct plan *plan) {
@@ -105,7 +95,8 @@ static bool all_labels_are_equal(const Redoubt__Secret *now, const Redoubt__Secr
 static bool matches_source(struct plan *plan) {
     const Redoubt__Secret *now = plan->now, *then = plan->then;
 
-    if (!texts_are_equal(now->description, then->description) || !tags_are_equal(now, then)) {
+    if (!texts_are_equal(now->description, then->description) ||
+        !secret_tags_are_equal(now, then)) {
         return false;
     }
     return plan->past->is_bare
@@ -176,30 +167,63 @@ static bool may_replace(struct plan *plan) {
 
 /* --- the command --- */
 
-/* Chooses the source's KMS key if this region has a key with that name, and else another key
- * (plan_replace_key). Returns false if the secret is refused. */
+/* Writes the alias by which an operator names the local key that stands for a key of the source.
+ * Returns false if no alias can have that name. */
+static bool write_stand_in(const char *key, char out[LIMIT_ALIAS + 1]) {
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_-";
+    const char *name = group_key_short(key);
+
+    name += strncmp(name, "alias/", strlen("alias/")) == 0 ? strlen("alias/") : 0;
+    return name[strspn(name, allowed)] == '\0' &&
+           snprintf(out, LIMIT_ALIAS + 1, "alias/imported/%s", name) <= LIMIT_ALIAS;
+}
+
+static bool try_key(struct plan *plan, const char *key) {
+    free(plan->key);
+    plan->key = NULL;
+    plan->kms_key_id = key;
+    return plan_key_is_usable(plan);
+}
+
+/* Returns false, and refuses the secret, if its present key cannot encrypt. */
+static bool keep_key(struct plan *plan) {
+    const bool is_usable = try_key(plan, plan->now->kms_key_id);
+
+    if (!is_usable) {
+        plan_refuse_key(plan, plan->kms_key_id);
+    }
+    return is_usable;
+}
+
+/* A secret keeps the customer key that it has. Otherwise it gets the source's key, or the key that
+ * stands for it. Returns false if the secret is refused. */
 static bool choose_key(struct plan *plan) {
-    plan->kms_key_id = kms_key_or_default(plan->then->kms_key_id);
-    if (plan->kms_key_id != NULL && plan->code == OK) {
-        plan_resolve_key(plan);
-        if (plan->code == ERR_INVALID_PARAMETER) {
-            plan->code = OK;
-            if (!plan_replace_key(plan)) {
-                return false;
-            }
-            if (plan->kms_key_id == NULL) {
-                restore_row_note(plan->row,
-                                 "KMS key %.200s does not exist in this region, so the secret gets "
-                                 "the default key. "
-                                 "Create a key and assign it with update-secret --kms-key-id.",
-                                 plan->then->kms_key_id);
-            }
+    const char *named = plan->then->kms_key_id;
+    const char *wanted =
+        named != NULL && kms_key_or_default(group_key_short(named)) != NULL ? named : NULL;
+    const char *present = plan->now != NULL ? plan->now->kms_key_id : NULL;
+    const bool has_stand_in = wanted != NULL && write_stand_in(wanted, plan->stand_in);
+
+    if (present != NULL) {
+        if (!texts_are_equal(present, wanted) && strcmp(present, plan->stand_in) != 0) {
+            restore_row_note(plan->row, "The secret keeps its present key, %.100s.", present);
         }
+        return keep_key(plan);
     }
-    if (!plan->context->is_dry_run) {
-        plan_resolve_key(plan);
+    if (try_key(plan, wanted) || (has_stand_in && try_key(plan, plan->stand_in))) {
+        return true;
     }
-    return true;
+    plan_refuse(plan, "KMS key %.120s " PLAN_NO_FALLBACK, wanted);
+    if (has_stand_in) {
+        restore_row_note(plan->row,
+                         "Name the key that guards its secrets in this region, and import again: "
+                         "aws kms create-alias --alias-name %s --target-key-id KEY",
+                         SHELL(plan->stand_in));
+    } else {
+        restore_row_note(plan->row, "Create the secret with a customer key, and use --replace.");
+    }
+    return false;
 }
 
 struct making {
@@ -276,7 +300,8 @@ static void add_versions(struct plan *plan, struct making *making) {
         const Redoubt__Version *version = version_find(plan->then, value->version_id);
         const Redoubt__Version *present =
             plan->now != NULL ? version_find(plan->now, value->version_id) : NULL;
-        if (version != NULL && (present == NULL || !holds(plan, present, version))) {
+        if (version != NULL && (present == NULL || !holds(plan, present, version) ||
+                                (plan->kms_key_id != NULL && !plan_key_guards(plan, present)))) {
             const size_t n = making->n_values++;
             making->values[n] = plan_seal(plan, value->version_id, value, making->digests[n]);
             making->value_ptrs[n] = &making->values[n];
@@ -319,7 +344,8 @@ static void add_rotation(struct plan *plan, struct making *making) {
     making->secret.rotation = &making->rotation;
 }
 
-/* Replicates the secret to those of the source's replica regions that are peers of this region. */
+/* Replicates a new secret to those of the source's replica regions that are peers of this region.
+ * A secret that exists gets no replica, because its owner may have removed that region. */
 static void add_targets(struct plan *plan, struct plan_targets *targets) {
     for (size_t i = 0; i < plan->past->n_links && targets->n < LIMIT_REPLICAS; i++) {
         char *region = plan->past->links[i]->region;
@@ -331,8 +357,13 @@ static void add_targets(struct plan *plan, struct plan_targets *targets) {
                 plan->row,
                 "The source replicates the secret to %s, which is not a region of this deployment.",
                 region);
-        } else if (!plan_has_link(plan, region, true)) {
+        } else if (plan->now == NULL) {
             plan_add_target(targets, region, NULL);
+        } else if (!plan_has_link(plan, region)) {
+            restore_row_note(plan->row,
+                             "The source has a replica in %s. To get one too, use "
+                             "replicate-secret-to-regions.",
+                             region);
         }
     }
 }
@@ -370,7 +401,11 @@ static void import(struct plan *plan) {
         restore_row_note(plan->row, "The resource policy grants access under another ARN, so that "
                                     "grant has no effect in this region.");
     }
-    if (!choose_key(plan) || plan->context->is_dry_run || plan->code != OK) {
+    if (!choose_key(plan) || plan->context->is_dry_run) {
+        return;
+    }
+    plan_resolve_key(plan);
+    if (plan->code != OK) {
         return;
     }
     if (!making_init(plan, &making)) {
@@ -413,10 +448,9 @@ static void put_value(struct plan *plan) {
     uint8_t digest[DIGEST_SIZE];
     Redoubt__NewValue value;
 
-    if (plan->past->n_values != 1) {
+    if (plan->past->n_values != 1 || !keep_key(plan)) {
         return;
     }
-    plan->kms_key_id = plan->now->kms_key_id;
     value = plan_seal(plan, plan->past->values[0]->version_id, plan->past->values[0], digest);
     PLAN_COMMAND(plan, put);
     put.value = &value;

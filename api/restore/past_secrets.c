@@ -267,6 +267,17 @@ static enum errc write_part(struct writing *writing, bool is_bare, struct past_p
     return append(out, past);
 }
 
+static void note_later_changes(Redoubt__PastSecret *past, const struct later_guards *later,
+                               const char *name) {
+    const struct later_change *change = later_guards_find(later, past->account, name);
+
+    FIELD_SET(past, lacks_later_log, later->is_incomplete);
+    if (change != NULL) {
+        FIELD_SET(past, later_change_ms, change->last_ms);
+        FIELD_SET(past, got_new_key, change->has_new_key);
+    }
+}
+
 enum errc past_secret_write(const struct past_source *source, const char *account, const char *name,
                             bool is_bare, struct past_place *place, struct buf *out,
                             struct err *err) {
@@ -276,6 +287,10 @@ enum errc past_secret_write(const struct past_source *source, const char *accoun
 
     writing.past.account = (char *)(uintptr_t)account;
     writing.past.region = source->may_travel ? (char *)(uintptr_t)source->region : NULL;
+    FIELD_SET(&writing.past, restores_settings, source->restores_settings);
+    if (source->later != NULL) {
+        note_later_changes(&writing.past, source->later, name);
+    }
     if (code == OK) {
         code = write_part(&writing, is_bare, place, out, &cause);
     }

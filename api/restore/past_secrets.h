@@ -3,6 +3,7 @@
 #ifndef API_RESTORE_PAST_SECRETS_H
 #define API_RESTORE_PAST_SECRETS_H
 
+#include "backup/later_guards.h"
 #include "base/buf.h"
 #include "base/errc.h"
 #include "crypto/keyring.h"
@@ -23,6 +24,8 @@ struct past_source {
     /* Returns true if an undo is about to restore the item of this name. May be NULL. */
     bool (*returns_cb)(const void *arg, const char *item);
     const void *returns_arg;
+    const struct later_guards *later; /* may be NULL */
+    bool restores_settings;           /* see PastSecret */
 };
 
 /* Tracks progress through a secret that needs several requests. Must be zeroed initially. */

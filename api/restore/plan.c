@@ -168,12 +168,14 @@ Redoubt__Grouped *plan_regions(const struct plan *plan) {
 const char *plan_naming_region(const struct plan *plan) {
     const Redoubt__Grouped *then = plan_regions(plan);
 
-    if (then != NULL && then->key_id != NULL &&
-        texts_are_equal(then->key->name, plan->kms_key_id)) {
-        return then->key->region;
+    if (plan->now != NULL) {
+        return texts_are_equal(plan->now->kms_key_id, plan->kms_key_id)
+                   ? vault_naming_region(plan->now)
+                   : NULL;
     }
-    return plan->now != NULL && texts_are_equal(plan->now->kms_key_id, plan->kms_key_id)
-               ? vault_naming_region(plan->now)
+    return then != NULL && then->key_id != NULL &&
+                   texts_are_equal(then->key->name, plan->kms_key_id)
+               ? then->key->region
                : NULL;
 }
 
@@ -189,27 +191,47 @@ void plan_resolve_key(struct plan *plan) {
     }
 }
 
-bool plan_replace_key(struct plan *plan) {
-    const char *wanted = plan->kms_key_id;
-    const char *present = plan->now != NULL ? plan->now->kms_key_id : NULL;
+/* Returns false if plan->kms_key_id names no key. That is not an error of the plan. */
+static bool find_key(struct plan *plan) {
+    if (plan->code == OK) {
+        plan_resolve_key(plan);
+        plan->code = plan->code == ERR_INVALID_PARAMETER ? OK : plan->code;
+    }
+    return plan->key != NULL;
+}
 
-    plan->kms_key_id = NULL;
-    if (plan->group.group == NULL) {
-        return true;
+bool plan_can_use_key(struct plan *plan, const char *key) {
+    const struct vault_place place = plan_place(plan, "RequestToValidateKeyAccess");
+    struct err ignored;
+    const enum errc code =
+        vault_check_key(plan->context->keyring, plan->context->view, &place, key, &ignored);
+
+    if (code != ERR_ENCRYPTION_FAILURE && code != ERR_DECRYPTION_FAILURE) {
+        plan_check(plan, code);
     }
-    if (present == NULL || strcmp(present, wanted) == 0) {
-        plan_refuse(
-            plan,
-            "KMS key %.200s cannot be used, and secrets of failover group %s never fall back to "
-            "the default key. "
-            "Make that key usable, or first create or update the secret with another customer key.",
-            wanted, plan->group.group->config->name);
-        return false;
-    }
-    restore_row_note(plan->row,
-                     "KMS key %.200s cannot be used, so the secret keeps its present key.", wanted);
-    plan->kms_key_id = present;
-    return true;
+    return code == OK;
+}
+
+bool plan_key_is_usable(struct plan *plan) {
+    return plan->kms_key_id == NULL || (find_key(plan) && plan_can_use_key(plan, plan->key));
+}
+
+bool plan_key_guards(struct plan *plan, const Redoubt__Version *present) {
+    return find_key(plan) && texts_are_equal(present->key_id, plan->key) &&
+           present->n_other_key_ids == 0;
+}
+
+bool plan_key_returns(const struct plan *plan) {
+    return plan->context->is_dry_run && plan->past->key_returns &&
+           (plan->now == NULL || texts_are_equal(plan->now->kms_key_id, plan->then->kms_key_id));
+}
+
+void plan_refuse_key(struct plan *plan, const char *key) {
+    plan_refuse(plan,
+                "KMS key %.120s " PLAN_NO_FALLBACK " Use `aws kms enable-key` if that key exists. "
+                "Or give the secret another customer key with `aws secretsmanager update-secret "
+                "--kms-key-id`, and run this command again.",
+                key);
 }
 
 Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,
@@ -244,13 +266,13 @@ bool plan_group_serves(const struct plan *plan, const char *region) {
             (replica != NULL && !texts_are_equal(replica->via, plan->context->region)));
 }
 
-bool plan_has_link(struct plan *plan, const char *region, bool counts_failed) {
+bool plan_has_link(struct plan *plan, const char *region) {
     Redoubt__Link *link = NULL;
     bool has_link;
 
     plan_check(plan,
                view_link(plan->context->view, plan->ref.account, plan->ref.name, region, &link));
-    has_link = link != NULL && (counts_failed || !link->has_failure);
+    has_link = link != NULL;
     redoubt__link__free_unpacked(link, NULL);
     return has_link;
 }

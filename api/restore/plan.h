@@ -30,8 +30,11 @@ struct plan {
     struct past_version *versions; /* owned: an entry for each version of `then` */
     struct past_version *current;  /* the entry with AWSCURRENT, or NULL */
     struct stages stages;          /* the labels after the commands planned so far */
+    char left[RESTORE_NOTE / 4];   /* a list of the settings that differ, and stay as they are */
 
-    bool names_other_arn; /* import only: the policy names the secret by another region's ARN */
+    /* Only an import uses these members. */
+    bool names_other_arn;           /* the policy names the secret by another region's ARN */
+    char stand_in[LIMIT_ALIAS + 1]; /* the alias that can stand for the source's key */
 };
 
 #define PLAN_COMMAND(plan, command)                                                                \
@@ -66,18 +69,27 @@ Redoubt__Grouped *plan_regions(const struct plan *plan);
 const char *plan_naming_region(const struct plan *plan);
 /* Resolves plan->kms_key_id into plan->key. Does nothing if plan->key is already set. */
 void plan_resolve_key(struct plan *plan);
-/* Replaces plan->kms_key_id, which cannot be used, by the default key. The secret of a failover
- * group never falls back to the default key, and keeps its present customer key instead. If it has
- * none, this function returns false and records the refusal in plan->row. */
-bool plan_replace_key(struct plan *plan);
+/* Returns true if the key with this resolved id can encrypt and decrypt the secret's values. */
+bool plan_can_use_key(struct plan *plan, const char *key);
+/* Returns false if plan->kms_key_id names a customer key that is missing or cannot be used. */
+bool plan_key_is_usable(struct plan *plan);
+/* Returns true if no other key than plan->kms_key_id decrypts the stored version `present`. */
+bool plan_key_guards(struct plan *plan, const Redoubt__Version *present);
+/* Returns true in the dry run of an undo that makes plan->kms_key_id usable first. */
+bool plan_key_returns(const struct plan *plan);
+#define PLAN_NO_FALLBACK "is disabled or missing, and secrets never fall back to the default key."
+/* Refuses a secret that exists, because it needs a key that cannot be used. */
+void plan_refuse_key(struct plan *plan, const char *key);
 /* Encrypts `value`, unless this is a dry run. The result borrows `version_id` and `digest`. The
  * caller must free the result's `sealed` field. */
 Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,
                             const Redoubt__WireValue *value, uint8_t digest[DIGEST_SIZE]);
 
-/* Finds the key for a version that has a former key (storage/former_keys.h). *ret is borrowed, and
- * is NULL if the version goes under the secret's key. Returns false, with a note in the row, if the
- * secret's failover group could not keep the version under its former key. */
+/* Returns true if the version's former key (storage/former_keys.h) is a customer key. */
+bool plan_keeps_former_key(const Redoubt__Version *version);
+/* Finds the key for a version that keeps its former key. *ret is borrowed, and is NULL if the
+ * version goes under the secret's key. Returns false, with a note in the row, if this region or
+ * another member of the secret's failover group lacks the former key. */
 bool plan_find_former_key(struct plan *plan, const Redoubt__Version *version, const char **ret);
 /* Works like plan_seal, but uses `key` from plan_find_former_key unless that is NULL. The result
  * also borrows from `version`. */
@@ -96,8 +108,17 @@ void plan_add_target(struct plan_targets *targets, char *region, char *kms_key_i
 /* Returns whether the secret's failover group replicates it to the region without a link of this
  * region: the region is a member, or another member feeds it. */
 bool plan_group_serves(const struct plan *plan, const char *region);
-/* Returns whether the secret has a replication link to the region. A failed link is ignored unless
- * `counts_failed` is set. */
-bool plan_has_link(struct plan *plan, const char *region, bool counts_failed);
+/* Returns whether the secret has a replication link to the region, even a failed one. */
+bool plan_has_link(struct plan *plan, const char *region);
+
+/* A restore plans the secret's settings with these functions. They add a setting that they leave
+ * alone to plan->left. */
+
+/* Finds the regions that had a replica at the restored time, and are to get one again. */
+void plan_find_targets(struct plan *plan, struct plan_targets *ret);
+/* Plans the resource policy. If the secret exists, it also plans the tags and the replicas. */
+void plan_restore_access(struct plan *plan);
+/* Plans the rotation. The secret's labels must have been planned. */
+void plan_restore_rotation(struct plan *plan);
 
 #endif

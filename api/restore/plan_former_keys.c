@@ -45,38 +45,41 @@ static bool group_can_keep(struct plan *plan, const Redoubt__Version *version, c
     return can_keep && *ret != NULL;
 }
 
+bool plan_keeps_former_key(const Redoubt__Version *version) {
+    const Redoubt__RegionalName *former = version->former_key;
+
+    return former != NULL && former_key_is_valid(former) &&
+           kms_key_or_default(former->name) != NULL;
+}
+
 bool plan_find_former_key(struct plan *plan, const Redoubt__Version *version, const char **ret) {
     const Redoubt__RegionalName *former = version->former_key;
 
     *ret = NULL;
-    if (former == NULL || !former_key_is_valid(former)) {
-        return true;
-    }
-    if (kms_key_or_default(former->name) == NULL) {
-        *ret = VAULT_DEFAULT_ALIAS;
+    if (!plan_keeps_former_key(version)) {
         return true;
     }
     *ret = has_key(plan, version->key_id) ? version->key_id : NULL;
-    const bool is_left_out = plan->group.group != NULL && !group_can_keep(plan, version, ret);
-
-    if (strstr(plan->row->note, former->name) != NULL) {
-        return !is_left_out; /* an earlier version had the same key */
+    if (plan->group.group != NULL ? group_can_keep(plan, version, ret) : *ret != NULL) {
+        return true;
     }
-    if (is_left_out) {
+    if (strstr(plan->row->note, former->name) != NULL) {
+        return false; /* an earlier version had the same key */
+    }
+    if (plan->group.group != NULL) {
         restore_row_note(plan->row,
                          "Versions under the former KMS key %.200s are not restored, because not "
                          "every member has that key. Add or map it with `redoubt failover-group "
                          "update %s`, and restore the secret again.",
                          former->name, SHELL(plan->group.group->config->name));
-        return false;
-    }
-    if (*ret == NULL) {
+    } else {
         restore_row_note(plan->row,
-                         "The former KMS key %.200s does not exist, so its versions get the "
-                         "secret's key.",
+                         "Versions under the former KMS key %.200s are not restored, because that "
+                         "key does not exist. Get it back with `redoubt backup undo`, and restore "
+                         "the secret again.",
                          former->name);
     }
-    return true;
+    return false;
 }
 
 Redoubt__NewValue plan_seal_version(struct plan *plan, const Redoubt__Version *version,

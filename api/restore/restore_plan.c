@@ -4,6 +4,7 @@
 #include "api/restore/policy_changes.h"
 #include "base/bytes.h"
 #include "base/iso_time.h"
+#include "base/shell.h"
 #include "state/commands/groups/group_valid.h"
 #include "state/commands/state.h"
 #include "storage/groups/group_keys.h"
@@ -22,10 +23,13 @@ enum { OTHER_ID = 16 };
 /* A version in the backup, and what becomes of it in the region. */
 struct past_version {
     const Redoubt__Version *version;
-    const Redoubt__WireValue *value; /* NULL if this request does not carry the value */
-    char id[LIMIT_TOKEN + 1];        /* its id in the region; "" if it is not restored */
-    bool is_there;                   /* the region has the version already */
-    bool lacks_key;                  /* its former key keeps it out of the failover group */
+    Redoubt__Version marked; /* a shallow copy with a former key, if `version` points to it */
+    Redoubt__RegionalName former_key; /* the storage for that key */
+    const Redoubt__WireValue *value;  /* NULL if this request does not carry the value */
+    char id[LIMIT_TOKEN + 1];         /* its id in the region; "" if it is not restored */
+    bool is_there;                    /* the region has the version already */
+    bool lacks_key;                   /* it cannot be stored under its former key */
+    bool is_copy;    /* the region has the value, but not under the secret's present key */
     const char *key; /* its former key in the region, or NULL for the secret's key */
 };
 
@@ -41,35 +45,99 @@ static bool holds(struct plan *plan, const Redoubt__Version *present,
                                 : version_has_digest(present, &past->version->digest));
 }
 
-/* Derives a new id for a backed-up version if the region now stores a different value under the
- * original id. The new id is deterministic, so that a repeated restore adds no duplicate. */
-static void write_other_id(const Redoubt__Version *version, char out[LIMIT_TOKEN + 1]) {
+/* Derives another id for a backed-up version if the version that has its id cannot stand for it.
+ * The new id is deterministic, so that a repeated restore adds no duplicate. */
+static void derive_id(struct past_version *past) {
+    const Redoubt__Version *version = past->version;
     uint8_t digest[DIGEST_SIZE];
 
-    digest_hmac(version->id, strlen(version->id), version->digest.data, version->digest.len,
-                digest);
-    hex_encode(digest, OTHER_ID, out);
+    digest_hmac(past->id, strlen(past->id), version->digest.data, version->digest.len, digest);
+    hex_encode(digest, OTHER_ID, past->id);
+}
+
+/* The AWSPENDING label of an unfinished rotation is not restored, because it would block every new
+ * rotation. */
+static bool is_label_restored(const struct plan *plan, const char *label) {
+    return strcmp(label, STAGE_PENDING) != 0 || rotation_run(plan->then) == NULL;
+}
+
+static bool gets_label(const struct plan *plan, const struct past_version *past,
+                       const Redoubt__Version *present) {
+    for (size_t i = 0; i < past->version->n_stages; i++) {
+        const char *label = past->version->stages[i];
+
+        if (is_label_restored(plan, label) && !version_carries(present, label)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The backup of another member names that member's key, of which this region has a counterpart. The
+ * result is NULL for the default key. */
+static const char *former_key_here(const struct plan *plan) {
+    const Redoubt__PastSecret *past = plan->past;
+    const char *here = plan->context->region, *name = NULL;
+
+    return kms_key_or_default(
+        past->region != NULL && strcmp(past->region, here) != 0 && plan->group.group != NULL &&
+                grouped_is_valid(past->regions) &&
+                group_key_in(plan->group.group->config, past->regions, here, &name)
+            ? name
+            : plan->then->kms_key_id);
+}
+
+/* If the secret has moved to the default key since, a restored value stays under the customer key
+ * that it had. That key then is the version's former key. */
+static void keep_customer_key(const struct plan *plan, struct past_version *past) {
+    const Redoubt__Grouped *regions = plan->past->regions;
+
+    if (plan->now == NULL || plan->kms_key_id != NULL || past->version->former_key != NULL ||
+        past->version->key_id == NULL || former_key_here(plan) == NULL) {
+        return;
+    }
+    redoubt__regional_name__init(&past->former_key);
+    past->former_key.region =
+        plan->past->region != NULL ? plan->past->region : (char *)(uintptr_t)plan->context->region;
+    past->former_key.name = past->version->key_id;
+    past->marked = *past->version;
+    past->marked.former_key =
+        regions != NULL && regions->key != NULL ? regions->key : &past->former_key;
+    past->version = &past->marked;
+}
+
+/* A label must not move to a version that can be read without the secret's key. The keys of a
+ * stored version cannot be removed, so the label goes to a copy of the value. */
+static bool needs_copy(struct plan *plan, const struct past_version *past,
+                       const Redoubt__Version *present) {
+    return plan->kms_key_id != NULL && !plan_keeps_former_key(past->version) &&
+           gets_label(plan, past, present) && !plan_key_returns(plan) &&
+           !plan_key_guards(plan, present);
 }
 
 static void place_version(struct plan *plan, struct past_version *past) {
-    const Redoubt__Version *version = past->version;
-    const Redoubt__Version *present =
-        plan->now != NULL ? version_find(plan->now, version->id) : NULL;
-
-    if (!version->has_kind) {
+    if (!past->version->has_kind) {
         return; /* a rotation created this version, but has not stored its value */
     }
-    (void)snprintf(past->id, sizeof(past->id), "%s", version->id);
-    if (present != NULL && present->has_kind) {
-        past->is_there = holds(plan, present, past);
-        if (!past->is_there) {
-            write_other_id(version, past->id);
-            past->is_there = version_find(plan->now, past->id) != NULL;
+    keep_customer_key(plan, past);
+    (void)snprintf(past->id, sizeof(past->id), "%s", past->version->id);
+    for (size_t i = 0; plan->now != NULL && i < plan->now->n_versions; i++) {
+        const Redoubt__Version *present = version_find(plan->now, past->id);
+
+        if (present == NULL || !present->has_kind) {
+            break;
         }
+        if (holds(plan, present, past)) {
+            past->is_there = !needs_copy(plan, past, present);
+            past->is_copy = !past->is_there;
+        }
+        if (past->is_there) {
+            return;
+        }
+        derive_id(past);
     }
-    past->lacks_key =
-        !past->is_there && past->value != NULL && !plan_find_former_key(plan, version, &past->key);
-    if (!past->is_there && (past->value == NULL || past->lacks_key)) {
+    past->lacks_key = past->value != NULL && !plan_find_former_key(plan, past->version, &past->key);
+    if (past->value == NULL || past->lacks_key) {
         past->id[0] = '\0';
     }
 }
@@ -92,12 +160,6 @@ static void place_versions(struct plan *plan) {
 }
 
 /* --- labels --- */
-
-/* The AWSPENDING label of an unfinished rotation is not restored, because it would block every new
- * rotation. */
-static bool is_label_restored(const struct plan *plan, const char *label) {
-    return strcmp(label, STAGE_PENDING) != 0 || rotation_run(plan->then) == NULL;
-}
 
 static void stages_failed(struct plan *plan, enum errc code, const struct err *err) {
     if (code != OK && plan->code == OK) {
@@ -196,102 +258,7 @@ static void restore_versions(struct plan *plan) {
     move_label(plan, STAGE_ARRIVING, NULL);
 }
 
-/* --- links --- */
-
-/* Returns true for a former member that is no longer a peer, and so cannot hold a replica. */
-static bool has_left(const struct plan *plan, const Redoubt__Link *link) {
-    return plan->past->region != NULL && !peer_regions_know(plan->context->regions, link->region);
-}
-
-/* Finds the regions in which the secret had a replica at the time of the backup, but has none now.
- * If `forces_links` is set, regions whose link has failed are included too. */
-static void find_targets(struct plan *plan, struct plan_targets *ret) {
-    ret->n = 0;
-    for (size_t i = 0; i < plan->past->n_links && ret->n < LIMIT_REPLICAS; i++) {
-        const Redoubt__Link *link = plan->past->links[i];
-        /* A secret that is created again must name the members too, because their keys may differ.
-         */
-        if (strcmp(link->region, plan->context->region) == 0 ||
-            (plan_group_serves(plan, link->region) ? plan->now != NULL : has_left(plan, link))) {
-            continue;
-        }
-        if (plan->now == NULL || !plan_has_link(plan, link->region, !plan->context->forces_links)) {
-            plan_add_target(ret, link->region, link->kms_key_id);
-        }
-    }
-}
-
-static void restore_links(struct plan *plan) {
-    Redoubt__LinksAdd add = REDOUBT__LINKS_ADD__INIT;
-    struct plan_targets targets;
-
-    find_targets(plan, &targets);
-    if (targets.n > 0) {
-        PLAN_COMMAND(plan, add);
-        add.targets = targets.ptrs;
-        add.n_targets = targets.n;
-        add.has_force_overwrite = true;
-        add.force_overwrite = plan->context->forces_links;
-        plan_add(plan, COMMAND_LINKS_ADD, &add.base);
-    }
-}
-
-/* --- policy, tags and description --- */
-
-static void note_statement(void *arg, char sign, const char *text) {
-    restore_row_note(arg, "%c resource policy: %s.", sign, text);
-}
-
-static void restore_policy(struct plan *plan) {
-    Redoubt__PolicySet set = REDOUBT__POLICY_SET__INIT;
-
-    if (!texts_are_equal(plan->now != NULL ? plan->now->policy : NULL, plan->then->policy)) {
-        policy_changes_each(plan->then->policy, plan->now != NULL ? plan->now->policy : NULL,
-                            note_statement, plan->row);
-        PLAN_COMMAND(plan, set);
-        set.policy = plan->then->policy;
-        plan_add(plan, COMMAND_POLICY_SET, &set.base);
-    }
-}
-
-static const char *tag_value(const Redoubt__Secret *secret, const char *key) {
-    for (size_t i = 0; i < secret->n_tags; i++) {
-        if (strcmp(secret->tags[i]->key, key) == 0) {
-            return secret->tags[i]->value;
-        }
-    }
-    return NULL;
-}
-
-static void restore_tags(struct plan *plan) {
-    Redoubt__TagsRemove remove = REDOUBT__TAGS_REMOVE__INIT;
-    Redoubt__TagsSet set = REDOUBT__TAGS_SET__INIT;
-    char *keys[LIMIT_TAGS_MOST];
-    Redoubt__Tag *tags[LIMIT_TAGS_MOST];
-
-    for (size_t i = 0; i < plan->now->n_tags && i < LIMIT_TAGS_MOST; i++) {
-        if (tag_value(plan->then, plan->now->tags[i]->key) == NULL) {
-            keys[remove.n_keys++] = plan->now->tags[i]->key;
-        }
-    }
-    for (size_t i = 0; i < plan->then->n_tags && i < LIMIT_TAGS_MOST; i++) {
-        Redoubt__Tag *tag = plan->then->tags[i];
-        if (!texts_are_equal(tag_value(plan->now, tag->key), tag->value)) {
-            tags[set.n_tags++] = tag;
-        }
-    }
-    if (remove.n_keys > 0) {
-        PLAN_COMMAND(plan, remove);
-        remove.keys = keys;
-        plan_add(plan, COMMAND_TAGS_REMOVE, &remove.base);
-    }
-    if (set.n_tags > 0) {
-        PLAN_COMMAND(plan, set);
-        set.tags = tags;
-        set.quotas = &plan->quotas;
-        plan_add(plan, COMMAND_TAGS_SET, &set.base);
-    }
-}
+/* --- description --- */
 
 /* In a SecretUpdate, NULL leaves a member unchanged and "" clears it. */
 static char *text_or_none(char *text) {
@@ -309,141 +276,91 @@ static void restore_description(struct plan *plan) {
     if (!texts_are_equal(plan->now->type, plan->then->type)) {
         update.type = text_or_none(plan->then->type);
     }
-    if (!texts_are_equal(plan->now->kms_key_id, plan->kms_key_id) ||
-        !texts_are_equal(vault_naming_region(plan->now), plan_naming_region(plan))) {
-        update.regions = plan_regions(plan);
-        update.kms_key_id = text_or_none((char *)(uintptr_t)plan->kms_key_id);
-    }
-    if (update.description != NULL || update.type != NULL || update.kms_key_id != NULL) {
+    if (update.description != NULL || update.type != NULL) {
         PLAN_COMMAND(plan, update);
         update.quotas = &plan->quotas;
         plan_add(plan, COMMAND_SECRET_UPDATE, &update.base);
     }
 }
 
-/* --- rotation --- */
-
-static bool is_set_alike(const Redoubt__Rotation *a, const Redoubt__Rotation *b) {
-    return texts_are_equal(a->function_arn, b->function_arn) &&
-           texts_are_equal(a->external_role_arn, b->external_role_arn) &&
-           texts_are_equal(a->schedule_expression, b->schedule_expression) &&
-           texts_are_equal(a->duration, b->duration) &&
-           (a->schedule_expression != NULL ||
-            a->automatically_after_days == b->automatically_after_days);
-}
-
-/* Restores the rotation settings, with a schedule that starts now. The command passes the current
- * version's id as its request token. A rotation with that token is treated as already complete, so
- * the command starts no rotation. */
-static void set_rotation(struct plan *plan, const Redoubt__Rotation *then) {
-    Redoubt__RotationSet set = REDOUBT__ROTATION_SET__INIT;
-    Redoubt__Rotation rules = REDOUBT__ROTATION__INIT;
-
-    rules.schedule_expression = then->schedule_expression;
-    rules.duration = then->duration;
-    if (then->schedule_expression == NULL) {
-        rules.has_automatically_after_days = then->has_automatically_after_days;
-        rules.automatically_after_days = then->automatically_after_days;
-    }
-    PLAN_COMMAND(plan, set);
-    set.token = (char *)(uintptr_t)stages_find(&plan->stages, STAGE_CURRENT);
-    set.has_immediately = set.immediately = true;
-    set.function_arn = then->function_arn;
-    set.external_role_arn = then->external_role_arn;
-    set.external_metadata = then->external_metadata;
-    set.n_external_metadata = then->n_external_metadata;
-    set.rules = &rules;
-    set.quotas = &plan->quotas;
-    plan_add(plan, COMMAND_ROTATION_SET, &set.base);
-}
-
-static void restore_rotation(struct plan *plan) {
-    const Redoubt__Rotation *then = plan->then->rotation;
-    const Redoubt__Rotation *now = plan->now != NULL ? plan->now->rotation : NULL;
-    const bool was_on = then != NULL && then->enabled;
-    bool is_on = now != NULL && now->enabled;
-    Redoubt__RotationCancel cancel = REDOUBT__ROTATION_CANCEL__INIT;
-
-    if (then != NULL && stages_find(&plan->stages, STAGE_CURRENT) != NULL &&
-        (now == NULL || !is_set_alike(then, now) || (was_on && !is_on))) {
-        set_rotation(plan, then);
-        is_on = true;
-    }
-    if (is_on && !was_on) {
-        PLAN_COMMAND(plan, cancel);
-        plan_add(plan, COMMAND_ROTATION_CANCEL, &cancel.base);
-    }
-}
-
 /* --- the secret --- */
 
+/* Returns true if the plan encrypts a value under the secret's own key. */
 static bool brings_values(const struct plan *plan) {
     for (size_t i = 0; i < plan->then->n_versions; i++) {
-        if (plan->versions[i].id[0] != '\0' && !plan->versions[i].is_there) {
+        const struct past_version *past = &plan->versions[i];
+
+        if (past->id[0] != '\0' && !past->is_there && past->key == NULL) {
             return true;
         }
     }
     return false;
 }
 
-/* The backup of another member names that member's key, of which this region has a counterpart. */
-static const char *former_key_here(const struct plan *plan) {
-    const Redoubt__PastSecret *past = plan->past;
-    const char *here = plan->context->region, *name = NULL;
-
-    return past->region != NULL && strcmp(past->region, here) != 0 && plan->group.group != NULL &&
-                   grouped_is_valid(past->regions) &&
-                   group_key_in(plan->group.group->config, past->regions, here, &name)
-               ? name
-               : plan->then->kms_key_id;
+/* Returns false if the secret is refused. A secret that exists and gets no value may have an
+ * unusable key, because that key may yet be enabled again. */
+static bool check_key(struct plan *plan) {
+    if (plan_key_returns(plan) || (plan->now != NULL && !brings_values(plan)) ||
+        plan_key_is_usable(plan)) {
+        return true;
+    }
+    if (plan->now != NULL) {
+        plan_refuse_key(plan, plan->kms_key_id);
+    } else {
+        plan_refuse(plan,
+                    "KMS key %.120s " PLAN_NO_FALLBACK " Use `aws kms enable-key` or `redoubt "
+                    "backup undo` to get the key back. Or create the secret with another customer "
+                    "key, and restore it with --into-namesakes --replace.",
+                    plan->kms_key_id);
+    }
+    return false;
 }
 
-/* Chooses the KMS key that the secret had in the backup, or another key (plan_replace_key) if that
- * key can no longer encrypt. If the secret still uses the backup's key and no value needs to be
- * encrypted, the key is kept even if it is unusable, because its deletion may yet be cancelled.
- * Returns false if the secret is refused. */
-static bool choose_key(struct plan *plan) {
-    const struct vault_place place = plan_place(plan, "RequestToValidateKeyAccess");
-    const char *wanted = kms_key_or_default(former_key_here(plan));
-    enum errc code;
+/* Returns false, and refuses the secret, if its current value would be under a disabled key that
+ * the secret has given up. Nobody could read the secret then. */
+static bool check_kept_key(struct plan *plan) {
+    const struct past_version *current = plan->current;
 
-    plan->kms_key_id = wanted;
-    if (wanted == NULL || (plan->context->is_dry_run && plan->past->key_returns)) {
+    if (current == NULL || current->version != &current->marked ||
+        (plan->context->is_dry_run && plan->past->key_returns)) {
         return true;
     }
-    if (plan->now != NULL && texts_are_equal(plan->now->kms_key_id, wanted) &&
-        !brings_values(plan)) {
+    const Redoubt__Version *present = version_find(plan->now, current->id);
+    const char *key = current->is_there ? present->key_id : current->key;
+
+    if ((current->is_there &&
+         (version_carries(present, STAGE_CURRENT) || present->n_other_key_ids > 0)) ||
+        key == NULL || plan_can_use_key(plan, key)) {
         return true;
     }
-    plan_resolve_key(plan);
-    code = plan->code;
-    plan->code = OK;
-    if (code == OK) {
-        code = vault_check_key(plan->context->keyring, plan->context->view, &place, plan->key,
-                               plan->err);
+    plan_refuse_key(plan, key);
+    return false;
+}
+
+static void note_key(struct plan *plan) {
+    const char *former = former_key_here(plan);
+    bool has_copy = false;
+
+    for (size_t i = 0; i < plan->then->n_versions; i++) {
+        has_copy = has_copy || (plan->versions[i].is_copy && plan->versions[i].id[0] != '\0');
     }
-    if (code == OK) {
-        return true;
-    }
-    free(plan->key);
-    plan->key = NULL;
-    if (code != ERR_INVALID_PARAMETER && code != ERR_ENCRYPTION_FAILURE &&
-        code != ERR_DECRYPTION_FAILURE) {
-        plan->code = code;
-        return false;
-    }
-    if (!plan_replace_key(plan)) {
-        return false;
-    }
-    if (plan->kms_key_id == NULL &&
-        (plan->now == NULL || plan->now->kms_key_id != NULL || brings_values(plan))) {
+    if (plan->kms_key_id != NULL && (has_copy || !texts_are_equal(former, plan->kms_key_id))) {
+        restore_row_note(plan->row, "The secret keeps its present KMS key, %.100s.%s",
+                         plan->kms_key_id,
+                         has_copy ? " The labels go to copies of the values under that key. The "
+                                    "original versions stay as readable as they are."
+                                  : "");
+    } else if (plan->kms_key_id == NULL && former != NULL) {
         restore_row_note(plan->row,
-                         "KMS key %.300s cannot be used, so the secret gets the default key.",
-                         wanted);
+                         "The secret keeps the default key. It had KMS key %.100s, and no value is "
+                         "taken from under that key. To guard later values too, use `aws "
+                         "secretsmanager update-secret --kms-key-id`.",
+                         former);
     }
-    return true;
 }
 
+/* The value of a secret with a resource policy follows later, so that it is never stored without
+ * that policy. */
 static void create(struct plan *plan) {
     Redoubt__SecretCreate create = REDOUBT__SECRET_CREATE__INIT;
     uint8_t digest[DIGEST_SIZE];
@@ -460,7 +377,7 @@ static void create(struct plan *plan) {
     create.created_ms = plan->then->created_ms;
     create.tags = plan->then->tags;
     create.n_tags = plan->then->n_tags;
-    if (plan->current != NULL) {
+    if (plan->current != NULL && plan->then->policy == NULL) {
         value = plan_seal_version(plan, plan->current->version, plan->current->key,
                                   plan->current->id, plan->current->value, digest);
         create.value = &value;
@@ -468,7 +385,7 @@ static void create(struct plan *plan) {
         plan->current->is_there = true;
         stages_attach(&plan->stages, STAGE_CURRENT, plan->current->id);
     }
-    find_targets(plan, &targets);
+    plan_find_targets(plan, &targets);
     create.targets = targets.ptrs;
     create.n_targets = targets.n;
     create.has_force_overwrite = true;
@@ -488,7 +405,52 @@ static void restore_present(struct plan *plan) {
         restore_row_note(plan->row, "The secret was scheduled to be deleted.");
     }
     restore_description(plan);
-    restore_tags(plan);
+    note_key(plan);
+}
+
+/* Returns false, and refuses the secret, if it was deleted for good after somebody had changed who
+ * may read it. Only the operator can tell which of the two states is the mistake. */
+static bool may_recreate(struct plan *plan) {
+    const Redoubt__PastSecret *past = plan->past;
+    char time[ISO_TIME];
+
+    iso_time_ms(past->later_change_ms, time);
+    if (past->got_new_key) {
+        plan_refuse(plan,
+                    "The secret got another KMS key before it was deleted. Restore it with --at %s "
+                    "first. Then run this command again to get the earlier value.",
+                    SHELL(time));
+    } else if (past->has_later_change_ms && !past->restores_settings) {
+        plan_refuse(plan,
+                    "The secret's resource policy or tags changed before it was deleted. Use --at "
+                    "%s to get the later ones, or --replace to get the earlier ones.",
+                    SHELL(time));
+    } else if (past->lacks_later_log && !past->restores_settings) {
+        plan_refuse(plan, "The backed-up log after that time cannot be read completely, so the "
+                          "secret may have been restricted before it was deleted. Use --replace "
+                          "to restore it with the key, policy and tags of that time.");
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static void find_denial(void *arg, char sign, const char *text) {
+    *(bool *)arg = *(bool *)arg || (sign == '+' && strncmp(text, "Deny", strlen("Deny")) == 0);
+}
+
+/* Returns false, and refuses the secret, if the values would lose a Deny that has guarded them. */
+static bool may_enter_namesake(struct plan *plan) {
+    bool lacks_denial = false;
+
+    if (strcmp(plan->now->suffix, plan->then->suffix) != 0 && !plan->past->restores_settings) {
+        policy_changes_each(plan->then->policy, plan->now->policy, find_denial, &lacks_denial);
+    }
+    if (lacks_denial) {
+        plan_refuse(plan, "The secret that now has this name lacks a Deny of the former resource "
+                          "policy. Add --replace to restore that policy too.");
+    }
+    return !lacks_denial;
 }
 
 /* Returns false if the secret cannot be restored, and records the reason in plan->row. */
@@ -512,7 +474,7 @@ static bool is_restorable(struct plan *plan) {
                     "--into-namesakes to add the versions to that secret.",
                     now->name, now->suffix, time);
     } else {
-        return true;
+        return now != NULL ? may_enter_namesake(plan) : may_recreate(plan);
     }
     return false;
 }
@@ -529,6 +491,7 @@ static void restore_all(struct plan *plan) {
         plan->row->outcome = plan->context->is_dry_run ? RESTORE_RECREATED : RESTORE_REFUSED;
         return;
     }
+    plan->kms_key_id = plan->now != NULL ? plan->now->kms_key_id : former_key_here(plan);
     place_versions(plan);
     if (plan->code != OK) {
         return;
@@ -546,18 +509,20 @@ static void restore_all(struct plan *plan) {
     if (plan->current != NULL && plan->current->id[0] == '\0') {
         plan->current = NULL;
     }
-    if (!choose_key(plan)) {
+    if (!check_key(plan) || !check_kept_key(plan)) {
         return;
     }
     if (plan->now == NULL) {
         create(plan);
     } else {
         restore_present(plan);
-        restore_links(plan);
     }
-    restore_policy(plan);
+    plan_restore_access(plan);
     restore_versions(plan);
-    restore_rotation(plan);
+    plan_restore_rotation(plan);
+    if (plan->left[0] != '\0') {
+        restore_row_note(plan->row, "Not restored without --replace: its %s.", plan->left);
+    }
     if (plan->past->unreadable > 0) {
         restore_row_note(plan->row, "Some older versions are not restored, because their KMS key "
                                     "was unusable at the time being restored.");

@@ -1,10 +1,11 @@
 /* Plans the commands that restore a secret to its state in a backup. The plan uses only the
  * commands of ordinary API calls, so it works at any region level.
  *
- * Labels, description, tags, policy, KMS key and rotation return to their former state. Newer
- * versions and newer replication links are kept. A version keeps its id unless another value now
- * has that id. A secret that already matches the backup gets no command, so a restore can be
- * repeated. */
+ * The labels and the description return to their former state, and newer versions are kept. A
+ * secret that exists always keeps its KMS key. Its policy, tags, replicas and rotation return only
+ * with PastSecret.restores_settings. A version keeps its id, unless another value now has that id
+ * or the secret's key does not guard it. A secret that already matches the backup gets no command,
+ * so a restore can be repeated. */
 #ifndef API_RESTORE_RESTORE_PLAN_H
 #define API_RESTORE_RESTORE_PLAN_H
 

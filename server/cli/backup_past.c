@@ -42,6 +42,14 @@ static enum errc check_room(struct backup_past *past, struct err *err) {
                                     needed / MIB, past->source.config->data, room / MIB);
 }
 
+/* Loads the root keys of the rebuilt state. This must follow every reading of the log, because the
+ * keyring gives them up for the key of an older or newer segment. */
+static enum errc hold_roots(struct backup_past *past, struct err *err) {
+    return past->source.request == NULL
+               ? backup_source_hold_roots(&past->source, past->restored.rebuilt.engine, err)
+               : OK;
+}
+
 enum errc backup_past_open(struct backup_past *past, struct err *err) {
     struct restored *restored = &past->restored;
     const struct rebuild_options rebuild = {
@@ -59,8 +67,8 @@ enum errc backup_past_open(struct backup_past *past, struct err *err) {
         code = backup_source_rebuild(&past->source, rebuild, &restored->rebuilt, &restored->detour,
                                      err);
     }
-    if (code == OK && past->source.request == NULL) {
-        code = backup_source_hold_roots(&past->source, restored->rebuilt.engine, err);
+    if (code == OK) {
+        code = hold_roots(past, err);
     }
     if (code == OK) {
         past->view = view_new(restored->rebuilt.engine);
@@ -79,6 +87,7 @@ enum errc backup_past_close(struct backup_past *past, enum errc code, struct err
     engine_close(past->restored.rebuilt.engine);
     scratch_folder_leave(&past->folder);
     since_free(&past->restored.since);
+    later_guards_fini(&past->later);
     live_page_release(&past->live);
     code = backup_source_close(&past->source, code, err);
     if (lacks_backup) {
@@ -241,6 +250,23 @@ enum errc backup_past_read_groups(struct backup_past *past, struct server *serve
     return live_page_read(server, "groups", NULL, "", &past->live, err);
 }
 
+enum errc backup_past_read_since(struct backup_past *past, struct err *err) {
+    const enum errc code = restored_read_since(&past->restored, past->source.repository,
+                                               backup_past_moment(past), err);
+
+    return code == OK ? hold_roots(past, err) : code;
+}
+
+enum errc backup_past_read_guards(struct backup_past *past, struct err *err) {
+    if (past->restored.at_ms == REBUILD_LATEST) {
+        return OK;
+    }
+    const enum errc code =
+        restored_read_guards(&past->restored, past->source.repository, &past->later, err);
+
+    return code == OK ? hold_roots(past, err) : code;
+}
+
 struct past_source backup_past_secrets(const struct backup_past *past) {
     const Redoubt__Groups *groups = past->live != NULL ? past->live->groups : NULL;
 
@@ -248,5 +274,7 @@ struct past_source backup_past_secrets(const struct backup_past *past) {
                                 .keyring = past->source.keyring,
                                 .region = past->source.region,
                                 .may_travel = groups != NULL || backup_past_is_foreign(past),
-                                .groups = groups};
+                                .groups = groups,
+                                .later = &past->later,
+                                .restores_settings = past->restores_settings};
 }

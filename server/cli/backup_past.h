@@ -14,23 +14,29 @@
 #define BACKUP_PAST_OPTIONS                                                                        \
     BACKUP_SOURCE_OPTIONS, OPT(ARG_REGION, "of", "REGION",                                         \
                                "Read the backups of this region, which need not exist any more")
+#define BACKUP_PAST_REPLACE                                                                        \
+    OPT_SWITCH("replace", "Also restore the policies, tags, replicas and rotation of secrets, "    \
+                          "which can give access back")
 /* The initializer of a struct backup_past for a command with BACKUP_PAST_OPTIONS. It catches
  * signals, so that an interrupted command still removes its temporary folder. */
 #define BACKUP_PAST_OF(cli)                                                                        \
     {                                                                                              \
         .source = BACKUP_SOURCE_OF(cli), .restored.at_ms = backup_time(cli),                       \
-        .folder_name = "past", .is_cancelled = cancel_on_signals()                                 \
+        .restores_settings = arg_on(cli, "replace"), .folder_name = "past",                        \
+        .is_cancelled = cancel_on_signals()                                                        \
     }
 
 struct backup_past {
-    /* The caller sets these three members and restored.at_ms, and zeroes the rest. */
+    /* The caller sets these four members and restored.at_ms, and zeroes the rest. */
     struct backup_source source;
     const char *folder_name;
     const atomic_bool *is_cancelled;
+    bool restores_settings; /* see PastSecret */
 
     struct restored restored;
     struct scratch_folder folder;
     struct view *view;
+    struct later_guards later;
     Redoubt__RestoreItems *live; /* owned: the page with the running region's groups, or NULL */
     bool reads_identities;       /* the warnings then cover the identities too */
 };
@@ -56,6 +62,10 @@ void live_page_release(Redoubt__RestoreItems **page);
 /* Sets past->live. */
 MUSTCHECK enum errc backup_past_read_groups(struct backup_past *past, struct server *server,
                                             struct err *err);
+/* Sets past->restored.since. */
+MUSTCHECK enum errc backup_past_read_since(struct backup_past *past, struct err *err);
+/* Sets past->later. Call this once before secrets are restored. */
+MUSTCHECK enum errc backup_past_read_guards(struct backup_past *past, struct err *err);
 /* The result points into `past`, and is valid until backup_past_close. */
 struct past_source backup_past_secrets(const struct backup_past *past);
 

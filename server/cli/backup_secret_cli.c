@@ -64,6 +64,9 @@ static enum errc run_restore_secret(struct cli *cli, struct err *err) {
         code = backup_past_open(&past, err);
     }
     if (code == OK) {
+        code = backup_past_read_guards(&past, err);
+    }
+    if (code == OK) {
         code = restore_secrets(cli, &past, &choice, err);
     }
     free(choice.found);
@@ -80,8 +83,9 @@ static enum errc check_selection(struct cli *cli, struct err *err) {
 const struct command backup_secret_commands[] = {
     {.words = "backup restore-secret",
      .summary = "Restore secrets from a backup into the running region",
-     .description = "Each secret gets back its ARN, values, labels, tags, policy and rotation. "
-                    "Newer versions are kept.",
+     .description =
+         "Each secret gets back its values and labels, and keeps its KMS key and newer "
+         "versions. A deleted secret also gets back its ARN, key, tags, policy and rotation.",
      .args = ARGS(
          OPERAND(ARG_SECRET, "secrets", "NAME|PATTERN|ARN", "The secrets to restore", IS_OPTIONAL,
                  IS_REPEATED),
@@ -91,6 +95,7 @@ const struct command backup_secret_commands[] = {
          OPT_SWITCH("deleted", "Restore only secrets that have been deleted since"),
          OPT_SWITCH("into-namesakes",
                     "If another secret now has the name, add the versions to that secret"),
+         BACKUP_PAST_REPLACE,
          OPT_SWITCH("force", "Let replicas overwrite secrets with the same name in other regions"),
          SECRETS_DRY_RUN, OPT_JSON),
      .example = "'app/*' --deleted --at '2 hours ago' --dry-run",

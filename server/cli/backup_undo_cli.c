@@ -137,8 +137,10 @@ static void print_way_back(struct cli *cli, const struct undo *undo) {
     print(stdout, "To take this undo back: redoubt backup undo");
     print_words("", choice->words, choice->n_words);
     print_words("--except ", choice->exceptions, choice->n_exceptions);
-    print(stdout, "%s%s --at %s --remove restored\n", choice->account != NULL ? " --account " : "",
-          choice->account != NULL ? SHELL(choice->account) : "", SHELL(time));
+    print(stdout, "%s%s --at %s --remove restored%s\n",
+          choice->account != NULL ? " --account " : "",
+          choice->account != NULL ? SHELL(choice->account) : "", SHELL(time),
+          undo->past->restores_settings ? " --replace" : "");
 }
 
 static enum errc apply(struct cli *cli, struct undo *undo, size_t n_changes, struct err *err) {
@@ -221,7 +223,8 @@ const struct command backup_undo_commands[] = {
      .description =
          "The account keeps running, and the backups of any of its regions serve. The command "
          "lists every right that would return, and asks first. A deactivated access key, a "
-         "disabled KMS key and a signed-out user stay as they are, unless you name them.\n"
+         "disabled KMS key and a signed-out user stay as they are, unless you name them. A secret "
+         "keeps its KMS key.\n"
          "WHAT is everything, identities, a kind, or KIND/NAME with an optional '*'. The kinds are "
          "user, access-key, group, role, policy, instance-profile, oidc-provider, trust-anchor, "
          "anywhere-profile, crl, account, machine, settings, key, alias, grant and secret.",
@@ -234,7 +237,7 @@ const struct command backup_undo_commands[] = {
              "Remove what did not exist then: what a restore has revived, or all of it"),
          OPT_SWITCH("into-namesakes",
                     "If a user, role, group or secret was created anew, restore into that one"),
-         SECRETS_DRY_RUN, OPT_SWITCH("yes", "Do not ask"), OPT_JSON),
+         BACKUP_PAST_REPLACE, SECRETS_DRY_RUN, OPT_SWITCH("yes", "Do not ask"), OPT_JSON),
      .example = "--at '2026-12-23 14:02' --dry-run\n"
                 "identities machines --at '10 minutes ago'\n"
                 "user/alice key/alias/payments 'secret/app/*' --at '2 hours ago'",

@@ -40,11 +40,11 @@ static enum errc send_secrets(struct restore_sink *base, const char *account,
                               const struct buf *secrets, bool is_dry_run, struct err *err) {
     const struct secrets_sink *sink = (struct secrets_sink *)base;
     struct cli *cli = sink->cli;
-    const struct secrets_request how = {.server = &cli->server,
-                                        .is_import = sink->source != NULL,
-                                        .overwrites =
-                                            arg_on(cli, "replace") || arg_on(cli, "into-namesakes"),
-                                        .forces_links = arg_on(cli, "force")};
+    const struct secrets_request how = {
+        .server = &cli->server,
+        .is_import = sink->source != NULL,
+        .overwrites = arg_on(cli, sink->source != NULL ? "replace" : "into-namesakes"),
+        .forces_links = arg_on(cli, "force")};
 
     return secrets_send(&how, base, account, secrets, is_dry_run, err);
 }

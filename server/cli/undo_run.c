@@ -312,16 +312,19 @@ static void report_secret(struct restore_sink *base, const struct restore_row *s
     struct undo_sink *sink = (struct undo_sink *)base;
     struct undo *undo = sink->undo;
     const bool changes = secret->outcome == RESTORE_RECREATED || secret->outcome == RESTORE_CHANGED;
+    const bool stays = secret->outcome == RESTORE_UNCHANGED;
 
     if (base->is_dry_run && changes) {
         undo->secrets[sink->n_kept++] = undo->secrets[sink->n_seen];
     }
     progress_show("secrets", ++sink->n_seen, undo->n_secrets);
-    if (secret->outcome == RESTORE_UNCHANGED || (changes && !base->is_dry_run)) {
+    if (stays ? secret->note[0] == '\0' || !base->is_dry_run : changes && !base->is_dry_run) {
         return;
     }
     json_t *row = undo_row_new(ITEM_SECRET, secret->account, secret->name,
-                               changes ? restore_outcome_name(secret->outcome) : UNDO_REFUSED);
+                               changes ? restore_outcome_name(secret->outcome)
+                               : stays ? UNDO_KEPT
+                                       : UNDO_REFUSED);
 
     if (secret->outcome == RESTORE_CHANGED &&
         strcmp(secret->then.labels, secret->now.labels) != 0) {
@@ -363,15 +366,13 @@ enum errc undo_survey(struct undo *undo, struct err *err) {
     struct backup_past *past = undo->past;
 
     past->reads_identities = undo_choice_wants(undo->choice, 0, ITEM_KEY - 1);
-    enum errc code = past->reads_identities
-                         ? restored_read_since(&past->restored, past->source.repository,
-                                               backup_past_moment(past), err)
-                         : OK;
+    enum errc code = past->reads_identities ? backup_past_read_since(past, err) : OK;
 
     undo->failures = json_array();
     code = code == OK ? make_plan(undo, err) : code;
     code = code == OK ? send_batches(undo, true, err) : code;
     undo->rows = code == OK ? json_copy(undo->plan.rows) : NULL;
+    code = code == OK && undo->n_secrets > 0 ? backup_past_read_guards(past, err) : code;
     return code == OK ? run_secrets(undo, true, err) : code;
 }
 

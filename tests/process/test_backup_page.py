@@ -42,8 +42,8 @@ UNABRIDGED = """
     $ sudo redoubt backup restore-secret
     Region us-east-1 as it was at 2026-12-23T14:05:00.000Z:
     ACCOUNT       NAME      RESULT     THEN                                          NOW                     NOTE
-    123456789012  app/db    recreated  2: AWSCURRENT 3f91908c, AWSPREVIOUS 745f3459  -                       -
-    123456789012  app/mail  changed    1: AWSCURRENT 4bec61c5                        1: AWSCURRENT 4bec61c5  The secret was scheduled to be deleted.
+    123456789012  app/db    recreated  2: AWSCURRENT 3f91908c, AWSPREVIOUS 745f3459  -  Not restored without --replace: its replica in eu-west-1.
+    123456789012  app/mail  changed    1: AWSCURRENT 4bec61c5  1: AWSCURRENT 4bec61c5  The secret was scheduled to be deleted. …
     1 recreated, 1 changed, 0 unchanged, 0 refused, 0 skipped
     $ sudo redoubt backup undo --at
     Region us-east-1 as it was at 2026-12-23T14:05:00.000Z:

@@ -120,7 +120,9 @@ def test_what_came_since_stays(region):
         restore(region, "since/a", "--at", then)
         assert versions(client, "since/a") == {"good": {"AWSPREVIOUS"}, "better": {"AWSCURRENT"}, "wrong": {"GREEN"}}
     after = client.describe_secret(SecretId="since/a")
-    assert after["Description"] == "then" and not after.get("Tags")
+    assert after["Description"] == "then" and after["Tags"] == [{"Key": "new", "Value": ""}]
+    restore(region, "since/a", "--at", then, "--replace")
+    assert not client.describe_secret(SecretId="since/a").get("Tags")
 
 
 def test_a_dry_run_says_with_its_status_that_something_would_change(region):
@@ -143,10 +145,10 @@ def test_a_dry_run_says_with_its_status_that_something_would_change(region):
     for name, change in changes.items():
         change(name)
     expected = {name: "changed" for name in changes} | {"dry/gone": "recreated", "dry/refused": "refused"}
-    rows, said = restore(region, "dry/*", "never", "--at", then, "--dry-run", code=3)
+    rows, said = restore(region, "dry/*", "never", "--at", then, "--replace", "--dry-run", code=3)
     assert {name: row["outcome"] for name, row in rows.items()} == expected and "no secret matched never at" in said
-    restore(region, "dry/*", "--at", then, code=1)
-    rows, _ = restore(region, "dry/*", "--at", then, "--dry-run", code=1)
+    restore(region, "dry/*", "--at", then, "--replace", code=1)
+    rows, _ = restore(region, "dry/*", "--at", then, "--replace", "--dry-run", code=1)
     assert {row["outcome"] for row in rows.values()} == {"unchanged", "refused"}
 
 
@@ -341,7 +343,7 @@ def test_replicas():
         west.put_secret_value(SecretId="b", SecretString="west's own")
         for name in ("a", "b"):
             eventually(lambda name=name: remove(east, name))
-        restore(cluster, "*", "--at", then)
+        restore(cluster, "*", "--at", then, "--replace")
         wait_in_sync(east, "a", [OTHER])
         assert west.get_secret_value(SecretId="a")["SecretString"] == "then"
         eventually(lambda: east.describe_secret(SecretId="b")["ReplicationStatus"][0]["Status"] == "Failed")

@@ -223,7 +223,7 @@ def test_a_locked_key_gets_its_policy_aliases_and_grants_back(cluster):
     kms.put_key_policy(KeyId=pay, PolicyName="default", Policy=LOCK, BypassPolicyLockoutSafetyCheck=True)
     await_reads(cluster, "pay/db", None, DENIED)
 
-    report = undo(cluster, EUROPE, at, "key/alias/pay", "secret/pay/*")
+    report = undo(cluster, EUROPE, at, "key/alias/pay", "secret/pay/*", "--replace")
     assert report["plan"] == {f"key/{pay}": "changed", "alias/pay": "changed", f"grant/{grant}": "recreated", "secret/pay/db": "changed"}
     assert "- key policy: Deny kms:* on * to *" in report["details"][f"key/{pay}"] and "+ tag team=pay" in report["details"][f"key/{pay}"]
     assert f"+ resource policy: Allow secretsmanager:DescribeSecret on * to {ROOT}" in report["details"]["secret/pay/db"]

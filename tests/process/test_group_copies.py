@@ -425,7 +425,7 @@ def test_a_restore_never_falls_back_to_the_default_key(cluster):
     assert refused.returncode != 0 and "never fall back to the default key" in refused.stdout + refused.stderr
     assert value_in(cluster, EAST, name) is None
     kms.enable_key(KeyId=keys[EAST])
-    groups.command(cluster, EAST, *words)
+    groups.command(cluster, EAST, *words, "--replace")
     wait_in_sync(east, name, [WEST, EUROPE, OUTSIDE])
     assert {region: cluster.client(region).describe_secret(SecretId=name).get("KmsKeyId") for region in keys} == keys
 

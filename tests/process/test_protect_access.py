@@ -197,8 +197,7 @@ def test_a_restored_secret_has_its_home_and_its_replicas_key_again(site):
     wait_safe(cluster, EAST)
     moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
     time.sleep(0.02)
-    cluster.client(EAST).update_secret(SecretId="two-keys", KmsKeyId=site.key(EAST))
-    for name in set(secrets) - {"two-keys"}:
+    for name in secrets:
         cluster.client(EAST).delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
     wait_safe(cluster, EAST)
     for name in secrets:

@@ -26,10 +26,11 @@ def protected(regions=REGIONS, has_witness=False, before=lambda cluster: None):
         yield cluster.wait_idle()
 
 
-def moment(cluster, idle_s=0):
-    """Returns a time at which every running site has all changes so far, and has been idle for `idle_s` seconds."""
+def moment(cluster, idle_s=0, regions=None):
+    """Returns a time at which every running site has all changes so far, and has been idle for `idle_s` seconds.
+    `regions` names the sites that have backups, unless all of them do."""
     cluster.wait_idle()
-    for region in cluster.regions:
+    for region in regions or cluster.regions:
         if cluster.node(region) in cluster.processes:
             backups.wait_safe(cluster, region)
     time.sleep(0.05 + idle_s)

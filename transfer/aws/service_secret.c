@@ -3,6 +3,7 @@
 #include "crypto/digest.h"
 #include "model/secret_id.h"
 #include "model/stages.h"
+#include "state/commands/secret_ops.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -190,13 +191,23 @@ static enum errc read_policy(struct filling *filling) {
     return code;
 }
 
+/* An imported replica gets its region's default key, so one under a customer key is left out. */
 static bool read_regions(struct filling *filling) {
     const json_t *replicas = json_object_get(filling->description, "ReplicationStatus");
     bool is_good = true;
 
     for (size_t i = 0; is_good && i < json_array_size(replicas); i++) {
         const char *region = text_of(json_array_get(replicas, i), "Region");
-        is_good = region == NULL || moved_secret_add_region(filling->secret, region);
+        const char *key = text_of(json_array_get(replicas, i), "KmsKeyId");
+
+        if (region != NULL && kms_key_or_default(key) != NULL) {
+            moved_secret_note(filling->secret,
+                              "Its replica in %.40s has a customer key, and is left out. Add it "
+                              "with replicate-secret-to-regions and a KmsKeyId.",
+                              region);
+        } else if (region != NULL) {
+            is_good = moved_secret_add_region(filling->secret, region);
+        }
     }
     return is_good;
 }

@@ -20,7 +20,7 @@
 #define UNDO_RECREATED "recreated"
 #define UNDO_CHANGED   "changed"
 #define UNDO_REMOVED   "removed"
-#define UNDO_KEPT      "kept" /* somebody has withdrawn the right on purpose */
+#define UNDO_KEPT      "kept" /* restoring it could give a withdrawn right back */
 #define UNDO_NEW       "new"  /* the item did not exist at the restored time, and stays */
 #define UNDO_REFUSED   "refused"
 

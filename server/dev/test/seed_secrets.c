@@ -412,6 +412,7 @@ static bool read_replicas(struct seed_reader *reader, struct moved_secret *secre
     if (value->text != NULL && !seed_regions(reader, value, "replicas", regions, &n)) {
         return false;
     }
+    secret->restores_settings = true;
     for (size_t i = 0; i < n; i++) {
         const char *region = reader->target->regions[regions[i]];
         if (regions[i] == primary && !raw_json_is(value, "all")) {

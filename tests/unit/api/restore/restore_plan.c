@@ -20,6 +20,7 @@ struct past {
     Redoubt__PastSecrets *then; /* owned; a secret */
     struct restore_row row;
     size_t n_commands; /* of the last plan */
+    bool restores_settings;
 };
 
 static void make_key(struct past *past, const char *alias, char *ret_id) {
@@ -174,6 +175,7 @@ static void plan(struct past *past, struct restore_commands *commands) {
     past->context.region = EAST;
     past->context.quotas = &quotas_default;
     past->context.now_ms = past->m.now_ms;
+    past->then->secrets[0]->restores_settings = past->restores_settings;
     *commands = (struct restore_commands){.items = NULL};
     assert_int_equal(
         restore_plan(&past->context, past->then->secrets[0], commands, &past->row, &err), OK);
@@ -282,6 +284,10 @@ static void a_deleted_secret_comes_back(void **state) {
     assert_int_equal(secret->n_versions, 4);
     assert_int_equal(version_find(secret, "one")->n_stages, 0);
     redoubt__secret__free_unpacked(secret, NULL);
+    assert_null(machine_link(&past->m, "a", WEST));
+    assert_non_null(strstr(past->row.note, "--replace: its replica in " WEST));
+    past->restores_settings = true;
+    restore(past);
     link = machine_link(&past->m, "a", WEST);
     assert_non_null(link);
     assert_false(link->force);
@@ -420,14 +426,20 @@ static void a_key_that_is_gone_is_told(void **state) {
     assert_string_equal(past->row.note, "");
     delete_secret(past, "a", 0);
     restore(past);
-    assert_int_equal(past->row.outcome, RESTORE_RECREATED);
+    assert_int_equal(past->row.outcome, RESTORE_REFUSED);
     assert_non_null(strstr(past->row.note, key));
+    assert_null(machine_secret(&past->m, "a"));
+
+    make_key(past, "alias/other", key);
+    create(past, &(struct call){
+                     .name = "a", .suffix = "GhIjKl", .token = "new", .text = "new", .key = key});
+    past->context.takes_namesake = true;
+    restore(past);
     secret = machine_secret(&past->m, "a");
-    assert_null(secret->kms_key_id);
+    assert_string_equal(version_labelled(secret, "AWSCURRENT")->key_id, key);
     redoubt__secret__free_unpacked(secret, NULL);
     expect_under(past, "a", "AWSCURRENT", "first", id);
     expect_no_more(past);
-    assert_string_equal(past->row.note, "");
     redoubt__key__free_unpacked(set.key, NULL);
 }
 
@@ -471,6 +483,41 @@ static void rotation_counts_from_now(void **state) {
     assert_true(due_ms > past->m.now_ms + 8 * KIT_DAY_MS);
     redoubt__secret__free_unpacked(secret, NULL);
     expect_no_more(past);
+}
+
+/* The value is never stored without the policy, and a second restore adds what is missing. */
+static void an_interrupted_restore_is_completed(void **state) {
+    static const char policy[] = "{\"Statement\":{\"Effect\":\"Deny\",\"Principal\":\"*\","
+                                 "\"Action\":\"secretsmanager:*\",\"Resource\":\"*\"}}";
+    struct past *past = *state;
+    char id[LIMIT_TOKEN + 1];
+
+    create(past, &(struct call){.name = "a", .suffix = "AbCdEf", .token = "one", .text = "first"});
+    set_rotation(past, "one");
+    remember(past, "a");
+    past->then->secrets[0]->secret->policy = strdup(policy);
+    for (size_t n_applied = 1; n_applied < 4; n_applied++) {
+        struct restore_commands commands;
+
+        delete_secret(past, "a", 0);
+        plan(past, &commands);
+        assert_int_equal(commands.n, 4);
+        for (size_t i = 0; i < n_applied; i++) {
+            expect_ok(machine_apply_bytes(&past->m, commands.items[i]->command.data,
+                                          commands.items[i]->command.len));
+        }
+        restore_commands_fini(&commands);
+        Redoubt__Secret *secret = machine_secret(&past->m, "a");
+
+        assert_true(secret->n_versions == 0 || secret->policy != NULL);
+        redoubt__secret__free_unpacked(secret, NULL);
+        restore(past);
+        secret = machine_secret(&past->m, "a");
+        assert_string_equal(secret->policy, policy);
+        assert_true(secret->rotation->enabled);
+        redoubt__secret__free_unpacked(secret, NULL);
+        expect_under(past, "a", "AWSCURRENT", "first", id);
+    }
 }
 
 /* Which regions are primaries is not for a copy to say. */
@@ -544,6 +591,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_scheduled_deletion_is_taken_back, begin, end),
         cmocka_unit_test_setup_teardown(a_key_that_is_gone_is_told, begin, end),
         cmocka_unit_test_setup_teardown(rotation_counts_from_now, begin, end),
+        cmocka_unit_test_setup_teardown(an_interrupted_restore_is_completed, begin, end),
         cmocka_unit_test_setup_teardown(a_replica_is_left, begin, end),
         cmocka_unit_test_setup_teardown(parts_make_a_whole, begin, end),
     };
