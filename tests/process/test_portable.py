@@ -119,6 +119,12 @@ def test_the_main_job_in_an_empty_root(dist, tmp_path, unpack, architecture):
     main_job(tmp_path / "job", tmp_path / "root", program, architecture)
 
 
+def test_the_program_for_arm64_signs_its_return_addresses(dist, tmp_path):
+    unpack_deb(dist, "arm64", tmp_path / "root")
+    program = max((tmp_path / "root").rglob("redoubt*"), key=lambda path: path.lstat().st_size)
+    assert program.read_bytes().count(bytes.fromhex("3f2303d5")) > 5000  # the instruction PACIASP
+
+
 def glibc_2_17():
     """conda-forge's sysroot has the C library of CentOS 7, with its NSS modules."""
     return programs.find_installed(f"{PROCESSORS[NATIVE]}-conda-linux-gnu/sysroot", f"sysroot_linux-{'64' if NATIVE == 'amd64' else 'aarch64'}=2.17")
