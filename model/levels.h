@@ -120,4 +120,12 @@ enum {
     LEVEL_OF_UNDO = 13,
 };
 
+/* The next release */
+enum {
+    /* An alias records when it was created and last updated. */
+    LEVEL_OF_ALIAS_DATES = 14,
+    /* A member of a failover group keeps its key for a secret when its replica is removed. */
+    LEVEL_OF_KEPT_GUARDS = 14,
+};
+
 #endif

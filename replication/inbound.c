@@ -376,6 +376,7 @@ static enum errc take_group_item(struct work *work, size_t at, struct err *err) 
     item->force = wire->force;
     item->ballot = wire->ballot;
     item->alias_target = wire->alias_target;
+    item->dated_alias_target = wire->dated_alias_target;
     item->grant = wire->grant;
     const enum errc code =
         group_inbound_wrap_keys(work->context->keyring, &work->memory.allocator, wire, item);

@@ -1,7 +1,8 @@
 #include "storage/alias_targets.h"
 
-#include <stdint.h>
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static bool copy_text(const char *text, size_t len, char *ret, size_t size) {
@@ -12,13 +13,31 @@ static bool copy_text(const char *text, size_t len, char *ret, size_t size) {
     return len < size;
 }
 
+static bool read_dates(const char *text, size_t len, struct alias_dates *ret) {
+    char copy[ALIAS_DATES_TEXT], *end;
+
+    if (!copy_text(text, len, copy, sizeof(copy))) {
+        return false;
+    }
+    ret->created_ms = strtoll(copy, &end, 10);
+    if (*end != ':') {
+        return false;
+    }
+    ret->updated_ms = strtoll(end + 1, &end, 10);
+    return *end == '\0';
+}
+
 static bool read_target(const char *text, size_t len, struct alias_target *ret) {
     const char *sign = memchr(text, '=', len);
     const size_t region_len = sign != NULL ? (size_t)(sign - text) : 0;
     const size_t skipped = sign != NULL ? region_len + 1 : 0;
+    const char *dates = memchr(text + skipped, '@', len - skipped);
+    const size_t id_end = dates != NULL ? (size_t)(dates - text) : len;
 
+    ret->dates = (struct alias_dates){0};
     return copy_text(text, region_len, ret->region, sizeof(ret->region)) &&
-           copy_text(text + skipped, len - skipped, ret->key_id, sizeof(ret->key_id));
+           copy_text(text + skipped, id_end - skipped, ret->key_id, sizeof(ret->key_id)) &&
+           (dates == NULL || read_dates(dates + 1, len - id_end - 1, &ret->dates));
 }
 
 bool alias_targets_read(const char *text, size_t len, struct alias_targets *ret) {
@@ -48,9 +67,15 @@ bool alias_targets_write(const struct alias_targets *targets, char ret[ALIAS_TAR
         has_key = has_key || targets->items[i].key_id[0] != '\0';
     }
     for (size_t i = 0, at = 0; has_key && i < targets->n; i++) {
+        const struct alias_target *target = &targets->items[i];
+        const struct alias_dates dates = target->dates;
+
         at += (size_t)snprintf(ret + at, ALIAS_TARGETS_TEXT - at, "%s%s%s%s", i > 0 ? "," : "",
-                               targets->items[i].region, is_list ? "=" : "",
-                               targets->items[i].key_id);
+                               target->region, is_list ? "=" : "", target->key_id);
+        if (target->key_id[0] != '\0' && (dates.created_ms != 0 || dates.updated_ms != 0)) {
+            at += (size_t)snprintf(ret + at, ALIAS_TARGETS_TEXT - at, "@%" PRId64 ":%" PRId64,
+                                   dates.created_ms, dates.updated_ms);
+        }
     }
     return has_key;
 }
@@ -78,7 +103,8 @@ struct alias_target *alias_targets_resolve(const struct alias_targets *targets,
     return target != NULL && target->key_id[0] != '\0' ? target : NULL;
 }
 
-bool alias_targets_put(struct alias_targets *targets, const char *region, const char *key_id) {
+bool alias_targets_put(struct alias_targets *targets, const char *region, const char *key_id,
+                       struct alias_dates dates) {
     struct alias_target *target = alias_targets_find(targets, region);
 
     if (target == NULL && targets->n < ALIAS_TARGETS_MAX) {
@@ -87,6 +113,7 @@ bool alias_targets_put(struct alias_targets *targets, const char *region, const 
     }
     if (target != NULL) {
         (void)snprintf(target->key_id, sizeof(target->key_id), "%s", key_id);
+        target->dates = dates;
     }
     return target != NULL;
 }

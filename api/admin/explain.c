@@ -13,6 +13,7 @@
 #include "model/partition.h"
 #include "model/policy_evaluate.h"
 #include "state/commands/state.h"
+#include "storage/groups/group_keys.h"
 
 #include <string.h>
 #include <strings.h>
@@ -118,8 +119,15 @@ static enum errc check_key(struct op_context *context, const char *action,
     if (strcasecmp(action, "secretsmanager:GetSecretValue") == 0 && current != NULL) {
         const struct vault_place place =
             op_place(context, secret->name, secret->suffix, current->id);
+        const Redoubt__RegionKey *guard = grouped_guard(secret->group, context->signed_region);
         bool is_decided = false;
 
+        if (guard != NULL) { /* ReplicationStatus may no longer show this key */
+            reason = arena_printf(context->arena,
+                                  "because nothing allows the kms:Decrypt action on the KMS key "
+                                  "%s, which guards the secret in %s",
+                                  guard->id, context->signed_region);
+        }
         code = signed_key_check(context, secret, &place, REDOUBT__KEY_PURPOSE__KEY_TO_OPEN,
                                 &is_decided);
         code = code == OK && !is_decided ? key_access_to_version(context, secret, current) : code;
@@ -137,7 +145,7 @@ static enum errc check_key(struct op_context *context, const char *action,
     out->allowed.value = false;
     out->lacks = "key";
     out->reason = reason;
-    return OK;
+    return reason != NULL ? OK : ERR_NO_MEMORY;
 }
 
 static enum errc add_resource(struct simulation *simulation, const struct op_target *target) {

@@ -1,9 +1,7 @@
 /* ListAliases: lists the account's aliases in this region, or one key's aliases, sorted by name.
  *
- * An alias's record has no dates, so both dates are the creation date of its key. */
+ * A date from before LEVEL_OF_ALIAS_DATES is unknown, and is left out. */
 #include "api/kms/op_kms.h"
-#include "state/commands/state.h"
-#include "storage/related_keys.h"
 
 #include <string.h>
 
@@ -45,7 +43,7 @@ struct walk {
 static bool add_alias(void *arg, const char *alias, const char *key_id) {
     struct walk *walk = arg;
     struct op_context *context = walk->page.context;
-    AUTO(key_release) Redoubt__Key *key = NULL;
+    struct alias_targets targets;
     struct part *entry;
 
     if (walk->key_id != NULL && strcmp(walk->key_id, key_id) != 0) {
@@ -54,7 +52,7 @@ static bool add_alias(void *arg, const char *alias, const char *key_id) {
     if (kms_page_skips(&walk->page, context->account, key_id, NULL)) {
         return walk->page.code == OK;
     }
-    walk->page.code = view_key(context->view, context->account, key_id, &key);
+    walk->page.code = view_alias_targets(context->view, context->account, alias, &targets);
     entry = walk->page.code == OK ? kms_page_add(&walk->page) : NULL;
     if (entry == NULL) {
         return false;
@@ -62,9 +60,11 @@ static bool add_alias(void *arg, const char *alias, const char *key_id) {
     *entry = (struct part){.name = arena_strdup(context->arena, alias),
                            .arn = kms_alias_arn(&walk->named, alias),
                            .key_id = arena_strdup(context->arena, key_id)};
-    if (key != NULL) {
-        (void)key_select(key, kms_region(context));
-        entry->created = entry->updated = op_time(key->has_created_ms, key->created_ms);
+    const struct alias_target *target = alias_targets_resolve(&targets, kms_region(context));
+
+    if (target != NULL) {
+        entry->created = op_time(target->dates.created_ms != 0, target->dates.created_ms);
+        entry->updated = op_time(target->dates.updated_ms != 0, target->dates.updated_ms);
     }
     walk->page.name = entry->name;
     return !context->arena->failed;

@@ -177,8 +177,12 @@ enum errc kms_put_alias(struct op_context *context, const void *in, const char *
                         struct op_command *ret) {
     Redoubt__AliasPut *put = arena_alloc(context->arena, sizeof(*put));
     Redoubt__Key *key = NULL;
+    char region[LIMIT_REGION_NAME + 1];
+    unsigned level = 0;
+    bool is_owned = false;
     enum errc code = kms_find_changeable(context, in, &key);
 
+    code = code == OK ? kms_is_owned(context, key, &is_owned) : code;
     if (code != OK) {
         return code;
     }
@@ -194,6 +198,13 @@ enum errc kms_put_alias(struct op_context *context, const void *in, const char *
     put->is_new = is_new;
     put->has_now_ms = true;
     put->now_ms = context->now_ms;
+    /* A member at a lower level would drop the dates, and then differ from the other members. */
+    if (!is_owned ||
+        !peer_regions_find_below(context->regions, LEVEL_OF_ALIAS_DATES, region, &level)) {
+        put->has_created_ms = is_new;
+        put->has_updated_ms = true;
+        put->created_ms = put->updated_ms = context->now_ms;
+    }
     return op_propose(context, COMMAND_ALIAS_PUT, &put->base, ret);
 }
 

@@ -78,7 +78,8 @@ static enum errc add_group_links(struct writing *writing, const char *account) {
         const Redoubt__GroupReplica *replica = grouped->replicas[i];
         if ((strcmp(replica->region, writing->source->region) == 0 &&
              !writing->source->may_travel) ||
-            replica->is_unlisted || has_link(links, replica->region) ||
+            (replica->is_unlisted && replica->kms_key_id == NULL) ||
+            has_link(links, replica->region) ||
             (replica->via == NULL &&
              group_find_member(lookup.group->config, replica->region) == NULL)) {
             continue;

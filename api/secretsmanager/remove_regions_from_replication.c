@@ -1,17 +1,15 @@
 /* RemoveRegionsFromReplication: end a secret's replication to regions and delete the replicas
  * there. Regions without a replica are passed over.
  *
- * A member of a failover group goes on serving the secret. If it has a customer key of its own for
- * the secret, it is passed over too, because removing its entry would end that key's refusals. */
+ * A member of a failover group goes on serving the secret. It only leaves ReplicationStatus, and
+ * its own customer key for the secret stays in force. */
 #include "api/secretsmanager/op_group.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
+#include "storage/groups/group_keys.h"
 #include "storage/groups/group_role.h"
-#include "storage/vault.h"
 
 #include <string.h>
-
-#define NO_REGION "no-region-0"
 
 #define IN(X)                                                                                      \
     OP_SECRET_ID(X)                                                                                \
@@ -63,50 +61,51 @@ static enum errc prepare_regions(struct op_context *context, const struct str_li
     return OK;
 }
 
-/* `link` is NULL unless the group has yet to adopt the secret, which turns links into entries. */
-static bool has_own_key(const Redoubt__Group *group, const Redoubt__Secret *secret,
-                        const Redoubt__Link *link, const char *region) {
-    const Redoubt__GroupReplica *replica = grouped_replica(secret->group, region);
-    const bool is_member = group_find_member(group->config, region) != NULL;
+/* The command first adopts a secret that has no group state yet, which turns links into entries. */
+static enum errc find_own_key(struct op_context *context, const Redoubt__Group *group,
+                              const char *region, bool *ret) {
+    const Redoubt__Secret *secret = context->secret;
+    AUTO(link_release) Redoubt__Link *link = NULL;
+    const enum errc rc =
+        secret->group == NULL && group_find_member(group->config, region) != NULL
+            ? view_link(context->view, context->account, secret->name, region, &link)
+            : OK;
 
-    if (link != NULL) {
-        return is_member &&
-               kms_key_or_default(link->replica_key != NULL ? link->replica_key->kms_key_id
-                                                            : link->kms_key_id) != NULL;
-    }
-    /* An entry without `via` can also belong to a kept name, for which the members answer. */
-    return replica != NULL && (is_member || replica->via == NULL) &&
-           (replica->kms_key_id != NULL ||
-            (replica->guard != NULL && strcmp(replica->guard->id, VAULT_DEFAULT_ALIAS) != 0));
+    *ret = link != NULL
+               ? kms_key_or_default(link->replica_key != NULL ? link->replica_key->kms_key_id
+                                                              : link->kms_key_id) != NULL
+               : group_has_own_key(group->config, secret->group, region);
+    return rc;
 }
 
-static enum errc spare_own_keys(struct op_context *context, Redoubt__LinksRemove *message) {
+/* Below LEVEL_OF_KEPT_GUARDS, the command would drop a member's own key with its entry. */
+static enum errc check_own_keys(struct op_context *context, const Redoubt__LinksRemove *message) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     const Redoubt__Secret *secret = context->secret;
-    enum errc rc = secret != NULL ? view_groups(context->view, &groups) : OK;
+    unsigned level = 0;
+    enum errc rc = view_level(context->view, &level);
+
+    if (rc == OK && (secret == NULL || level >= LEVEL_OF_KEPT_GUARDS)) {
+        return OK;
+    }
+    rc = rc == OK ? view_groups(context->view, &groups) : rc;
     const Redoubt__Group *group =
-        secret != NULL ? op_group_in(context, groups, secret->name, secret) : NULL;
-    size_t n = 0;
+        rc == OK ? op_group_in(context, groups, secret->name, secret) : NULL;
 
-    if (group == NULL) {
-        return rc == OK ? OK : err_default(context->err, rc);
-    }
-    for (size_t i = 0; rc == OK && i < message->n_regions; i++) {
-        AUTO(link_release) Redoubt__Link *link = NULL;
+    for (size_t i = 0; rc == OK && group != NULL && i < message->n_regions; i++) {
+        const char *region = message->regions[i];
+        bool has_own_key = false;
 
-        if (secret->group == NULL) {
-            rc = view_link(context->view, context->account, secret->name, message->regions[i],
-                           &link);
-        }
-        if (!has_own_key(group, secret, link, message->regions[i])) {
-            message->regions[n++] = message->regions[i];
+        rc = find_own_key(context, group, region, &has_own_key);
+        if (has_own_key && strcmp(region, context->signed_region) != 0) {
+            return err_set(context->err, ERR_INVALID_REQUEST,
+                           "Region %s goes on serving the secret as a member of failover group %s. "
+                           "Keeping its KMS key in force needs level %d, and %s is at level %u. "
+                           "Upgrade all nodes of that region, then run: redoubt node raise-level",
+                           region, group->config->name, LEVEL_OF_KEPT_GUARDS, context->region,
+                           level);
         }
     }
-    /* The command must name a region. It still has to run, because it checks the secret's state. */
-    if (n == 0) {
-        message->regions[n++] = op_lend(NO_REGION);
-    }
-    message->n_regions = n;
     return rc == OK ? OK : err_default(context->err, rc);
 }
 
@@ -123,7 +122,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         return op_no_memory(context);
     }
     rc = prepare_regions(context, &in->regions, message);
-    rc = rc == OK ? spare_own_keys(context, message) : rc;
+    rc = rc == OK ? check_own_keys(context, message) : rc;
     const struct op_replica_change change = {.name = id.name,
                                              .secret = context->secret,
                                              .removed = message->regions,

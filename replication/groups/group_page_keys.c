@@ -211,6 +211,13 @@ static enum errc fill_alias(struct page_keys *keys, const char *alias) {
     }
     targets.n = n;
     if (code == OK && alias_targets_write(&targets, text)) {
+        keys->item->dated_alias_target = arena_strdup(&keys->arena, text);
+    }
+    /* A member below LEVEL_OF_ALIAS_DATES would take the dates for a part of the key's id. */
+    for (size_t i = 0; i < n; i++) {
+        targets.items[i].dates = (struct alias_dates){0};
+    }
+    if (code == OK && alias_targets_write(&targets, text)) {
         keys->item->alias_target = arena_strdup(&keys->arena, text);
     }
     return keys->arena.failed ? ERR_NO_MEMORY : code;

@@ -95,6 +95,19 @@ static const char *choose_target(struct txn *txn, const struct apply_context *co
                : NULL;
 }
 
+static struct alias_dates choose_dates(const struct apply_context *context,
+                                       const Redoubt__AliasPut *put,
+                                       const struct alias_target *present) {
+    if (context->level < LEVEL_OF_ALIAS_DATES) {
+        return (struct alias_dates){0};
+    }
+    const bool keeps_creation = !put->is_new && !put->has_created_ms;
+
+    return (struct alias_dates){.created_ms =
+                                    keeps_creation ? present->dates.created_ms : put->created_ms,
+                                .updated_ms = put->updated_ms};
+}
+
 void alias_put_apply(struct txn *txn, const struct apply_context *context,
                      const Redoubt__AliasPut *put, Redoubt__Result *result) {
     const char *region = put->region != NULL ? put->region : context->region;
@@ -115,7 +128,9 @@ void alias_put_apply(struct txn *txn, const struct apply_context *context,
         refuse(result, ERR_KMS_LIMIT_EXCEEDED,
                "The account has reached the limit of %d aliases in this region.",
                LIMIT_KEY_ALIASES);
-    } else if (!alias_targets_put(&targets, chosen, put->key_id)) {
+    } else if (!alias_targets_put(
+                   &targets, chosen, put->key_id,
+                   choose_dates(context, put, alias_targets_find(&targets, chosen)))) {
         refuse(result, ERR_KMS_LIMIT_EXCEEDED, "An alias can exist in at most %d regions.",
                ALIAS_TARGETS_MAX);
     } else {

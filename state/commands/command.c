@@ -20,7 +20,7 @@
 #define REDOUBT_RELEASES_AHEAD 0
 #endif
 
-enum { OLDEST = 6, NEWEST = 13, AHEAD = REDOUBT_RELEASES_AHEAD };
+enum { OLDEST = 6, NEWEST = 14, AHEAD = REDOUBT_RELEASES_AHEAD };
 
 /* `raised_by` goes with OLDEST: no release behind it has the commands of lower levels. */
 const struct command_levels command_levels = {

@@ -58,7 +58,12 @@ void key_create_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     txn_put_key(txn, create->account, create->key);
-    txn_put_alias(txn, create->account, create->alias, create->key->id);
+    const int64_t date_ms = context->level >= LEVEL_OF_ALIAS_DATES ? create->key->created_ms : 0;
+    const struct alias_dates dates = {.created_ms = date_ms, .updated_ms = date_ms};
+    struct alias_targets targets = {.n = 0};
+
+    CHECK(alias_targets_put(&targets, "", create->key->id, dates));
+    alias_store(txn, create->account, create->alias, &targets);
 }
 
 /* KEY_PUT creates a KMS key or replaces its whole record.

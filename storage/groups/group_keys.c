@@ -83,6 +83,16 @@ const Redoubt__RegionKey *grouped_guard(const Redoubt__Grouped *grouped, const c
     return replica != NULL ? replica->guard : NULL;
 }
 
+bool group_has_own_key(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
+                       const char *region) {
+    const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);
+
+    /* An entry without `via` can also belong to a kept name. */
+    return replica != NULL && (replica->via == NULL || group_find_member(config, region) != NULL) &&
+           (replica->kms_key_id != NULL ||
+            (replica->guard != NULL && strcmp(replica->guard->id, VAULT_DEFAULT_ALIAS) != 0));
+}
+
 bool group_key_is_unconfirmed(const Redoubt__GroupConfig *config, const Redoubt__Secret *secret,
                               const char *region) {
     const char *key = secret->kms_key_id;

@@ -31,6 +31,10 @@ bool group_key_is_shared(const Redoubt__Grouped *grouped, const char *region);
 /* Returns the key that decides about reads which are signed for `region`, or NULL if the secret's
  * own key does. `grouped` may be NULL. */
 const Redoubt__RegionKey *grouped_guard(const Redoubt__Grouped *grouped, const char *region);
+/* Returns true if the members answer for `region`, and a customer key of that region's own decides
+ * who reads the secret there. */
+bool group_has_own_key(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
+                       const char *region);
 
 /* Returns true if `region` stores the secret under an alias that neither the secret nor a mapping
  * names. */

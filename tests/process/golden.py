@@ -19,6 +19,7 @@ import golden_level_10
 import golden_level_11
 import golden_level_12
 import golden_level_13
+import golden_level_14
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions, idle
 
@@ -123,6 +124,7 @@ def make(level):
         golden_level_11.fill(folder, kept)
         golden_level_12.fill(folder, kept, FUNCTION)
         golden_level_13.fill(folder, kept)
+        golden_level_14.fill(folder, kept)
         folder.node_command(f"{EAST}/0", "token")
         eventually(lambda: all((folder.node_data(n) / "members").exists() for n in folder.nodes_of()), what="the files of members")
         # Some of it lies in tables then, and there is more than one term.

@@ -20,6 +20,7 @@ import golden_level_10
 import golden_level_11
 import golden_level_12
 import golden_level_13
+import golden_level_14
 from backups import ROOT_KEY, backup, burn
 from clock import Clock
 from cluster import LEVEL, Cluster, eventually, wait_in_sync
@@ -87,7 +88,7 @@ def look_at_access(folder, is_young):
         audit(folder, node, "verify")
 
 
-@pytest.mark.parametrize("level", [6, 7, 8, 9, 10, 11, 12, 13])
+@pytest.mark.parametrize("level", [6, 7, 8, 9, 10, 11, 12, 13, 14])
 def test_two_regions_of_a_former_release(level):
     with Folder(GOLDEN / f"level_{level}" / "dev.tar.xz") as folder:
         made = int((folder.data / "made").read_text())
@@ -145,12 +146,14 @@ def test_two_regions_of_a_former_release(level):
             golden_level_12.look(folder, json.loads((folder.data / "kept").read_text()))
         if level >= 13:
             golden_level_13.look(folder, json.loads((folder.data / "kept").read_text()))
+        if level >= 14:
+            golden_level_14.look(folder, json.loads((folder.data / "kept").read_text()))
         folder.stop(EAST)
         folder.start(EAST)
         assert value(east, "golden/west") == "west, second"
 
 
-@pytest.mark.parametrize("level", [6, 7, 8, 9, 11, 12, 13])
+@pytest.mark.parametrize("level", [6, 7, 8, 9, 11, 12, 13, 14])
 def test_sessions_of_a_former_release(tmp_path, level):
     """On the day when the archive was made: a session lives for hours."""
     archive = GOLDEN / f"level_{level}" / "dev.tar.xz"

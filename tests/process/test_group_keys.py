@@ -121,6 +121,7 @@ def test_a_key_outlives_its_region_with_all_its_parts():
         for number in range(3):
             balanced().create_alias(AliasName=f"alias/more-{number}", TargetKeyId=key)
         first_page = balanced().list_aliases(KeyId=key, Limit=2)
+        created = first_page["Aliases"][0]["CreationDate"]
         groups.wait_settled(cluster, EAST)
         described = balanced().describe_key(KeyId=key)["KeyMetadata"]
 
@@ -133,8 +134,7 @@ def test_a_key_outlives_its_region_with_all_its_parts():
             assert [row["AliasName"] for row in client.list_aliases(KeyId=key, Marker=first_page["NextMarker"])["Aliases"]] == [
                 "alias/more-1", "alias/more-2"]
             assert {"AliasName": "alias/apps", "AliasArn": key.replace(f"key/{described['KeyId']}", "alias/apps"),
-                    "TargetKeyId": described["KeyId"], "CreationDate": described["CreationDate"],
-                    "LastUpdatedDate": described["CreationDate"]} in client.list_aliases()["Aliases"]
+                    "TargetKeyId": described["KeyId"], "CreationDate": created, "LastUpdatedDate": created} in client.list_aliases()["Aliases"]
             assert key in [row["KeyArn"] for row in client.list_keys()["Keys"]] and len(client.generate_random(NumberOfBytes=8)["Plaintext"]) == 8
             for name in (key, "alias/apps"):
                 assert cluster.client(EAST, via=via).describe_secret(SecretId=f"app/{name[:3]}")["KmsKeyId"] == name

@@ -106,8 +106,9 @@ def test_what_terraform_does(running):
     assert kms.list_resource_tags(KeyId=key)["Tags"] == [{"TagKey": "a", "TagValue": "b"}]
     kms.create_alias(AliasName="alias/tf", TargetKeyId=key)
     aliases = [row for page in kms.get_paginator("list_aliases").paginate() for row in page["Aliases"]]
+    created, = (row["CreationDate"] for row in aliases if row["AliasName"] == "alias/tf")
     assert {"AliasName": "alias/tf", "AliasArn": f"arn:aws:kms:{EAST}:{ACCOUNT}:alias/tf", "TargetKeyId": key,
-            "CreationDate": found["CreationDate"], "LastUpdatedDate": found["CreationDate"]} in aliases
+            "CreationDate": created, "LastUpdatedDate": created} in aliases and created >= found["CreationDate"]
 
     kms.update_key_description(KeyId=key, Description="changed")
     kms.tag_resource(KeyId=key, Tags=[{"TagKey": "a", "TagValue": "c"}])

@@ -24,6 +24,8 @@ from test_group_deleted_keys import delete_through_the_witness, refusal_of
 from test_group_home import create_user, findings
 from test_group_key_versions import DEFAULT, EVERYTHING, Mixed
 from test_group_majority import call
+from test_protect_alias_dates import ALIAS, dates, kms, new_key
+from test_protect_guards import REMOVE, guarded, protect, remove
 
 NEXT, AFTER_NEXT = (str(pathlib.Path(BINARY).parent / "tests" / "process" / f"redoubt_ahead_{n}") for n in (1, 2))
 
@@ -383,6 +385,53 @@ def test_a_protected_account_keeps_its_far_writes_while_each_node_is_upgraded():
         cluster.wait_idle()
         cluster.kill(EAST)
         assert {name: eventually(lambda: read_value(WEST, name)) for name in acknowledged} == acknowledged
+
+
+def test_a_group_at_levels_13_and_14_keeps_its_aliases_and_guards():
+    def run(name, binary):
+        cluster.stop(name)
+        cluster.binaries[name] = binary
+        cluster.start(name)
+        groups.wait_settled(cluster, name, "all")
+        groups.switchover(cluster, EAST, "all")
+
+    def update(key):
+        kms(cluster).update_alias(AliasName=ALIAS, TargetKeyId=key)
+        groups.wait_settled(cluster.wait_idle(), EAST, "all")
+        assert {kms(cluster, via=via).describe_key(KeyId=ALIAS)["KeyMetadata"]["KeyId"] for via in cluster.regions} == {key}
+    former = release_binary("0.4.0")
+    with Cluster() as cluster:
+        cluster.binaries = dict.fromkeys(cluster.regions, former)
+        site = Site(cluster.start().wait_idle())
+        user, _ = guarded(site, "pay")
+        protect(site)
+        first, second = new_key(cluster), new_key(cluster)
+
+        # At level 13 the new release stores nothing new, so the former one can return.
+        run(EAST, BINARY)
+        kms(cluster).create_alias(AliasName=ALIAS, TargetKeyId=first)
+        refusal = site.root.call(REMOVE, SecretId="pay", RemoveReplicaRegions=[EUROPE, WEST])
+        assert refusal.code == "InvalidRequestException" and f"{EAST} is at level 13" in refusal.text
+        assert remove(site, "pay", [EUROPE]) == [WEST]
+        run(EAST, former)
+        assert kms(cluster).describe_key(KeyId=ALIAS)["KeyMetadata"]["KeyId"] == first
+        run(EAST, BINARY)
+
+        groups.command(cluster, EAST, *re.search(r"run: redoubt ([a-z -]+)", refusal.text)[1].split())
+        assert remove(site, "pay", [WEST]) == []
+        update(second)
+        assert dates(cluster) == (None, None)
+        groups.switchover(cluster, EUROPE, "all")
+        assert site.root.outcome("PutSecretValue", SecretId="pay", SecretString="by the former release") == "ok"
+        cluster.wait_idle()
+        assert user.reads("pay") == set()
+        assert not any(site.root.call("DescribeSecret", EAST, via, SecretId="pay").json.get("ReplicationStatus") for via in cluster.regions)
+
+        for name in (WEST, EUROPE):
+            run(name, BINARY)
+            cluster.node_command(name, "raise-level")
+        eventually(lambda: update(first) or dates(cluster)[1], every=0.5, what="the date of an update")
+        assert dates(cluster)[0] is None and user.reads("pay") == set()
 
 
 @pytest.mark.parametrize("former", [EAST, WEST], ids=["the former release writes", "the former release reads"])

@@ -220,7 +220,11 @@ static struct proposal *propose_alias(const struct op_context *context, struct i
     put.account = delete.account = place->account;
     put.alias = delete.alias = place->name;
     put.region = delete.region = region;
-    put.key_id = item->alias != NULL ? item->alias->key_id : NULL;
+    if (item->alias != NULL) {
+        put.key_id = item->alias->key_id;
+        FIELD_SET(&put, created_ms, item->alias->created_ms);
+        FIELD_SET(&put, updated_ms, item->alias->updated_ms);
+    }
     FIELD_SET(&put, is_new, !item->has_expected);
     FIELD_SET(&put, now_ms, context->now_ms);
     FIELD_SET(&delete, now_ms, context->now_ms);

@@ -214,6 +214,10 @@ static void visit_targets(struct walk *walk, const char *alias) {
 
         own.key_id = target->key_id;
         FIELD_SET(&own, is_default, i == 0);
+        own.created_ms = target->dates.created_ms;
+        own.updated_ms = target->dates.updated_ms;
+        own.has_created_ms = own.created_ms != 0;
+        own.has_updated_ms = own.updated_ms != 0;
         item.alias = &own;
         NAME_ITEM(walk, ALIAS "%s/%s@%s", walk->account, alias + strlen(ALIAS),
                   target->region[0] != '\0' || owner != NULL ? target->region : source->region);

@@ -66,7 +66,7 @@ json_t *undo_row_of_newcomer(unsigned kind, const char *account, const char *nam
     char time[ISO_TIME];
 
     iso_time(created_ms, time);
-    if (kind != ITEM_ALIAS) { /* an alias has no date of its own */
+    if (kind != ITEM_ALIAS) { /* `created_ms` is then the date of its key */
         undo_row_add(row, "It was created at %s%s.", time,
                      created_ms < moment_ms ? ", but the backup lacks it at the restored time"
                                             : "");

@@ -113,6 +113,13 @@ static const char *counterpart_in(const struct apply_context *context,
     return name;
 }
 
+/* A region that a caller has taken off ReplicationStatus returns only with a new request. */
+static void set_unlisted(const struct apply_context *context, Redoubt__GroupReplica *replica,
+                         bool is_unlisted) {
+    replica->has_is_unlisted = replica->is_unlisted =
+        is_unlisted || (context->level >= LEVEL_OF_KEPT_GUARDS && replica->is_unlisted);
+}
+
 /* A secret without entries lists all members in ReplicationStatus, and must go on doing so. */
 static void put_counterpart(const struct apply_context *context, Redoubt__Secret *secret,
                             const char *region, const Redoubt__RegionKey *guard) {
@@ -125,7 +132,7 @@ static void put_counterpart(const struct apply_context *context, Redoubt__Secret
     const bool is_new = grouped_replica(secret->group, region) == NULL;
     Redoubt__GroupReplica *replica = grouped_replica_put(secret, region);
 
-    replica->has_is_unlisted = replica->is_unlisted = is_new;
+    set_unlisted(context, replica, is_new);
     replica_set_guard(replica, guard);
     FIELD_SET(replica->guard, is_counterpart, true);
 }
@@ -199,7 +206,7 @@ void group_restore_regions(struct txn *txn, const struct apply_context *context,
             secret->group->n_replicas < LIMIT_REPLICAS) {
             Redoubt__GroupReplica *replica = grouped_replica_put(secret, former->region);
 
-            replica->has_is_unlisted = replica->is_unlisted = former->is_unlisted;
+            set_unlisted(context, replica, former->is_unlisted);
             text_set(&replica->kms_key_id, NULL);
             replica_set_guard(replica, former->guard);
         }

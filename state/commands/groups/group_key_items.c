@@ -251,7 +251,11 @@ static const struct alias_target *regional_target(const struct group_work *work,
  * been deleted is not stored. */
 static bool apply_alias(const struct group_work *work, const Redoubt__InboundItem *item,
                         const char *alias) {
-    const char *here = work->context->region, *text = item->alias_target;
+    const char *here = work->context->region;
+    const char *text =
+        item->dated_alias_target != NULL && work->context->level >= LEVEL_OF_ALIAS_DATES
+            ? item->dated_alias_target
+            : item->alias_target;
     struct alias_targets present, theirs = {.n = 0};
     size_t n_keys = 0;
 
@@ -271,11 +275,11 @@ static bool apply_alias(const struct group_work *work, const Redoubt__InboundIte
 
     theirs.n = n_keys > 0 ? theirs.n : 0;
     if (own != NULL && theirs.n == 0) {
-        (void)alias_targets_put(&theirs, "", own->key_id);
+        (void)alias_targets_put(&theirs, "", own->key_id, own->dates);
     } else if (own != NULL && (given == NULL || given->key_id[0] == '\0') &&
                work->context->level >= LEVEL_OF_ALIAS_TARGETS &&
                group_has_alias_targets(work->group->config)) {
-        (void)alias_targets_put(&theirs, here, own->key_id);
+        (void)alias_targets_put(&theirs, here, own->key_id, own->dates);
     }
     alias_store(work->txn, account_of(work), alias, &theirs);
     return true;

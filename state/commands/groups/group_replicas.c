@@ -225,7 +225,16 @@ bool group_remove_replicas(const struct apply_context *context, Redoubt__Secret 
         (void)grouped_replica_put(secret, config->members[i]->region);
     }
     for (size_t i = 0; i < n; i++) {
-        if (strcmp(regions[i], context->signed_region) != 0) {
+        if (strcmp(regions[i], context->signed_region) == 0) {
+            continue;
+        }
+        /* A member goes on serving the secret, so its key has to go on refusing callers. */
+        if (context->level >= LEVEL_OF_KEPT_GUARDS &&
+            group_has_own_key(config, secret->group, regions[i])) {
+            Redoubt__GroupReplica *replica = grouped_replica(secret->group, regions[i]);
+
+            FIELD_SET(replica, is_unlisted, true);
+        } else {
             replica_remove(secret->group, regions[i]);
         }
     }
