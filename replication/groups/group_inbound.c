@@ -46,8 +46,15 @@ static bool keeps_key(const Redoubt__Secret *local, const Redoubt__WireItem *ite
     }
     const Redoubt__RegionalName *key = local->group->key;
     const char *named = named_key(theirs, region);
+    const Redoubt__GroupReplica *before = grouped_replica(local->group, region);
+    const Redoubt__GroupReplica *now = grouped_replica(theirs, region);
 
-    /* RemoveRegionsFromReplication forgets a named key, but does not ask for another one. */
+    /* A new request without a key asks for the default key, if the secret has that one. */
+    if (theirs->key == NULL && named == NULL && before != NULL && before->kms_key_id != NULL &&
+        now != NULL && now->requests > before->requests) {
+        return false;
+    }
+    /* Up to level 13, a removal could forget a named key, but did not ask for another one. */
     return (named == NULL || texts_are_equal(named_key(local->group, region), named)) &&
            (key == NULL || theirs->key == NULL ? key == theirs->key
                                                : strcmp(key->region, theirs->key->region) == 0 &&

@@ -437,13 +437,7 @@ def test_a_group_at_levels_13_and_14_keeps_its_aliases_and_guards():
 @pytest.mark.parametrize("former", [EAST, WEST], ids=["the former release writes", "the former release reads"])
 def test_both_releases_read_the_identities_that_the_other_has_stored_in_a_witness(former):
     """Only today's pages have records of access keys, in a field that release 0.4.0 knows and ignores there."""
-    with witness.deployment() as cluster:
-        for place in (former, witness.WITNESS):
-            cluster.stop(place)
-            cluster.binaries[place] = release_binary("0.4.0")
-            cluster.start(place)
-            cluster.spoil({})
-            witness.wait_protected(cluster)
+    with witness.deployment(binaries=dict.fromkeys((former, witness.WITNESS), release_binary("0.4.0"))) as cluster:
         groups.command(cluster, EAST, "region", "move-home", EAST)
         witness.wait_protected(cluster)
         deleted = delete_through_the_witness(cluster, 30)

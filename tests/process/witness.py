@@ -25,9 +25,11 @@ def wait_protected(cluster, region=EAST):
 
 
 @contextlib.contextmanager
-def deployment(options=OPTIONS, has_faults=True, log_level="warn", settings="", **more):
-    """Yields a group of both sites with the secret NAME. The first site is its primary. `settings` are for all nodes."""
+def deployment(options=OPTIONS, has_faults=True, log_level="warn", settings="", binaries=(), **more):
+    """Yields a group of both sites with the secret NAME. The first site is its primary. `settings` are for all nodes, and `binaries`
+    maps places to other programs."""
     with Cluster(SITES, witness=WITNESS, **more) as cluster:
+        cluster.binaries.update(binaries)
         if settings:
             (cluster.data / "settings.conf").write_text(settings)
             cluster.prepare()
