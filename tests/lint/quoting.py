@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 """Every word that the program or the console inserts into a printed command goes through the quoting function.
 
-In C, the argument of a %s inside a command is a macro of base/shell.h or a literal, and a placeholder of cli_sentence has the form {$name}. Cures and advice
-are not checked here, because shell_format quotes them. In the console, a template that holds a command has the tag `shell`, and JSX inserts nothing into a command."""
+In C, the argument of a %s inside a command is a macro of base/shell.h or a literal, and a placeholder of cli_sentence has the form {$name}.
+The commands of cures and of advice need neither, because shell_format quotes them. In the console, a template that holds a command has the
+tag `shell`, and JSX inserts nothing into a command."""
 import pathlib
 import re
 import subprocess
@@ -11,7 +12,8 @@ from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = "redoubt|aws|sudo|systemctl|journalctl|kubectl|helm|vault|sops|curl|openssl|ssh|scp|chmod|chown|mkdir|rm|mv|cp|export"
-# A command is a program's name after an introduction, and ends with its clause. Options that continue a command, or that the reader shall add, count too.
+# A command is a program's name after an introduction, and ends with its clause.
+# Options that continue a command, or that the reader shall add, count too.
 COMMAND = re.compile(rf"(?:^ *|\\n *|`|\(|: +|\b[Rr]un |\b[Tt]ype )(?:{PROGRAMS}) (?:(?!`|\\n|[.,;](?: |$)).)*"
                      r"|(?:^|%s|\b(?:[Aa]dd|[Uu]se|[Gg]ive|with|or):?)(?: --[a-z][\w-]*(?:[ =](?!--)[^ `\\]+)?)+")
 COMMENT_OR_CHARACTER = r"/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])*'"

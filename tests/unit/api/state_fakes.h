@@ -85,6 +85,12 @@ enum errc view_each_secret(const struct view *view, const char *account, uint64_
     return OK;
 }
 
+enum errc view_outbox(const struct view *view, const char *region, const char *account,
+                      const char *name, const char *suffix, Redoubt__Outbox **ret) {
+    *ret = NULL;
+    return OK;
+}
+
 enum errc view_link(const struct view *view, const char *account, const char *name,
                     const char *region, Redoubt__Link **ret) {
     *ret = NULL;

@@ -1,4 +1,4 @@
-/* Real shells must read each quoted word back unchanged. */
+/* A real shell must read each quoted word back unchanged. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,15 +7,14 @@
 #include <cmocka.h>
 
 #include "base/advice.h"
+#include "base/child.h"
 #include "base/print.h"
 #include "base/shell.h"
 #include "tests/unit/support/rng.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-enum { WORDS = 400, PIECES_MAX = 6, ROOM = 64 * 1024 };
+enum { WORDS = 400, PIECES_MAX = 6, ROOM = 64 * 1024, TIMEOUT_MS = 30 * 1000 };
 
 static void bash_reads_every_word_back(void **state) {
     static const char *const pieces[] = {"a",       "-",      "=",      " ",     "'",  "\"", "\\",
@@ -25,12 +24,12 @@ static void bash_reads_every_word_back(void **state) {
     AUTO(buf_fini) struct buf script = {};
     AUTO(buf_fini) struct buf expected = {};
     AUTO(buf_fini) struct buf shown = {};
-    static char got[ROOM];
     struct rng rng = {seed_of(1)};
 
     buf_init(&script, ROOM);
     buf_init(&expected, ROOM);
     buf_init(&shown, ROOM);
+    buf_append_str(&script, "printf '%s\\0'");
     for (size_t i = 0; i < WORDS; i++) {
         const size_t start = expected.len;
 
@@ -44,13 +43,18 @@ static void bash_reads_every_word_back(void **state) {
     buf_append_u8(&shown, '\0');
     assert_false(script.failed || expected.failed || shown.failed);
 
-    assert_int_equal(setenv("WORDS", (const char *)shown.data, 1), 0);
-    FILE *bash = popen("bash -c \"printf '%s\\\\0' $WORDS\"", "r"); /* NOLINT(cert-env33-c) */
+    const struct child_run run = {.path = "/bin/bash",
+                                  .arguments =
+                                      (const char *const[]){"-c", (const char *)shown.data, NULL},
+                                  .output_max = ROOM,
+                                  .timeout_ms = TIMEOUT_MS};
+    struct secret got;
+    struct err err;
 
-    assert_non_null(bash);
-    assert_int_equal(fread(got, 1, sizeof(got), bash), expected.len);
-    assert_int_equal(pclose(bash), 0);
-    assert_memory_equal(got, expected.data, expected.len);
+    assert_int_equal(child_run(&run, &got, &err), OK);
+    assert_int_equal(got.len, expected.len);
+    assert_memory_equal(got.data, expected.data, expected.len);
+    secret_fini(&got);
 }
 
 static void only_words_that_need_quotes_get_them(void **state) {
