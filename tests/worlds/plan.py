@@ -97,6 +97,8 @@ def choose(seed: int, rng: random.Random) -> Plan:
     # The undo names a time, so all clocks must agree. The choice takes no random number, so that other seeds keep their worlds.
     if seed % 11 in MISTAKEN_SEEDS and plan.mode == "automatic" and not {"clock", "wrong_start"} & set(plan.faults):
         plan = dataclasses.replace(plan, workloads=[*plan.workloads, "mistakes"])
+    if seed % 1_000_000 >= 92_000 and seed % 5 in (2, 3) and plan.mode == "automatic":
+        plan = dataclasses.replace(plan, workloads=[*plan.workloads, "guards"])
     return dataclasses.replace(plan, mishap=more.choice((None, "interruption", "loss")), mishap_seconds=6 * more.random()**2) if plan.past else plan
 
 

@@ -12,6 +12,7 @@ import traceback
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 
 import checks  # noqa: E402
+import guards  # noqa: E402
 import marks  # noqa: E402
 import mistakes  # noqa: E402
 import past  # noqa: E402
@@ -214,7 +215,7 @@ class World:
         if "snapshot" in self.plan.faults:
             self.nemesis.take_snapshot()
         for name in (name for name in self.plan.workloads if name != "rekeying"):
-            self.spawn(mistakes.make_and_undo if name == "mistakes" else getattr(workloads, name), self)
+            self.spawn({"mistakes": mistakes.make_and_undo, "guards": guards.guards}.get(name) or getattr(workloads, name), self)
         if self.plan.widens and self.plan.prefix:
             self.spawn(workloads.widening, self)
         self.spawn(checks.read_at_random, self)
