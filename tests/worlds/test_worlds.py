@@ -49,6 +49,11 @@ def test_an_undo_warns_of_a_user_that_was_never_acknowledged():
     assert any("so try another member's backups first" in line for line in trace) and any("UNDONE at us-west-2" in line for line in trace)
 
 
+def test_no_refused_caller_gets_in_through_a_deactivation_or_an_undo():
+    trace = "\n".join(world(92247).trace)
+    assert "SESSIONS ENDED at" in trace and "backup undo secret/app/moved" in trace and "UNDONE at" in trace
+
+
 def test_a_failover_works_in_a_region_with_an_isolated_node():
     assert "group_no_primary" in world(2004994).cured
 
