@@ -48,10 +48,29 @@ static void print_event(struct cli *cli, const struct secret_watch_event *event,
     }
 }
 
+/* Another region's changes may concern unrelated secrets that have the same names. A read from that
+ * region succeeds only for a secret that the client's region shares. */
+static bool may_be_of_namesakes(struct app_client *client, const struct secret_watch_event *event) {
+    const struct app_origin origin = app_client_origin(client);
+    struct err ignored;
+
+    for (size_t i = 0; (origin.is_fallback || origin.is_region_guessed) && i < event->n_changes;
+         i++) {
+        AUTO(json_text_release) json_t *body = MEMBERS("SecretId", event->changes[i].id);
+        AUTO(json_text_release) json_t *reply = NULL;
+        const struct app_request request = {.target = "secretsmanager.DescribeSecret",
+                                            .body = body};
+
+        if (app_call(client, &request, &reply, &ignored) != OK) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* After its first event the command outlasts outages, but a refusal always ends it. */
-static enum errc follow(struct cli *cli, const struct app_client *client,
-                        struct secret_watch *watch, const atomic_bool *is_stopped,
-                        struct err *err) {
+static enum errc follow(struct cli *cli, struct app_client *client, struct secret_watch *watch,
+                        const atomic_bool *is_stopped, struct err *err) {
     bool has_begun = false, was_polling = false, was_down = false;
 
     for (;;) {
@@ -75,10 +94,7 @@ static enum errc follow(struct cli *cli, const struct app_client *client,
             print(stderr, "redoubt: the server offers no change feed, so this command polls\n");
         }
         was_polling = secret_watch_is_polling(watch);
-        /* Another region's changes may concern unrelated secrets that have the same names. */
-        const struct app_origin origin = app_client_origin(client);
-
-        event.is_reset = event.is_reset || origin.is_fallback || origin.is_region_guessed;
+        event.is_reset = event.is_reset || may_be_of_namesakes(client, &event);
         print_event(cli, &event, secret_watch_cursor(watch));
         if (fflush(cli->out) != 0) {
             return err_set(err, ERR_IO, "cannot write to standard output");
