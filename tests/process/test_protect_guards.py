@@ -13,7 +13,7 @@ from test_group_copies import Copy, caller, wait_known
 from test_protect_access import consent
 from undoing import moment, undo
 
-pytestmark = pytest.mark.simulated
+pytestmark = [pytest.mark.simulated, pytest.mark.only_simulated]
 REMOVE, REPLICATE = "RemoveRegionsFromReplication", "ReplicateSecretToRegions"
 IN_THE_WEST = allow("secretsmanager:*", f"arn:aws:secretsmanager:{WEST}:*:secret:*")
 
