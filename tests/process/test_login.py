@@ -248,8 +248,10 @@ def test_the_roles_of_a_login_end_with_its_key_and_its_user(place, ends):
         place.iam.update_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"], Status="Inactive")
     else:
         assert place.command("user", "delete", key["UserName"], "--account", ACCOUNT).returncode == 0
-    # The command both ends the sessions and deletes their key, and a node may notice either first.
-    assert {state_of(place.east, keys) for keys in chain} <= {"UnrecognizedClient", *[ENDED] * (ends == "user")}
+        # The command ends the sessions first. A node that has yet to apply the deletion refuses them for that reason.
+        assert {state_of(place.east, keys) for keys in chain} <= {"UnrecognizedClient", ENDED}
+        eventually(lambda: state_of(place.east, first) != ENDED, what="the deletion of the user")
+    assert [state_of(place.east, keys) for keys in chain] == ["UnrecognizedClient"] * 2
 
 
 def test_no_cache_may_keep_credentials(place):
